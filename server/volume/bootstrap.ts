@@ -6,18 +6,16 @@ import { memberJson } from "../cluster/member-json.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember, RemoteMembers } from "../ports/network.ts";
-import { pause } from "../ports/pause.ts";
 import { encodeConfChange } from "../proto/raft-codec-confchange.ts";
 import { ConfChangeType, EntryType, type Entry, type HardState } from "../proto/raft-message.ts";
 import { clusterIdOf, memberId } from "./member-id.ts";
+import { readableMembers } from "./readable-members.ts";
 import { sameTexts, type SameUrls } from "./same-urls.ts";
 
 /** How long one peer may take to say whether it knows us. */
 const PEER_TIMEOUT_MS = 1000;
 /** How long a running cluster's member may take to list its members. */
 const JOIN_TIMEOUT_MS = 10_000;
-/** The members may be about to elect a leader. */
-const READ_AGAIN_MS = 500;
 
 /** One member of `--initial-cluster`. */
 export interface InitialMember {
@@ -238,30 +236,19 @@ async function refuseSecondBirth(
 
 /**
  * A voter that has run before may come back with an empty disk, as etcd's do, once nobody needs what it held: what was committed until
- * now is on a majority without it. Whoever answers a linearizable read has all of that; /downgrade/enabled does one, on etcd's members too.
+ * now is on a majority without it.
  */
-async function refuseNeededDisk(
-  self: RemoteMember,
-  members: readonly RemoteMember[],
-  { calls, clock }: JoinWorld,
-): Promise<void> {
+async function refuseNeededDisk(self: RemoteMember, members: readonly RemoteMember[], world: JoinWorld): Promise<void> {
   const voters = members.filter((member) => !member.isLearner);
   // The other one of two has everything that was ever acknowledged.
   if (self.clientUrls.length === 0 || self.isLearner || voters.length <= 2) return;
   const others = voters.filter((member) => member.id !== self.id);
-  const deadlineMs = clock.monotonicMs() + JOIN_TIMEOUT_MS;
-  let haveAll: number;
-  for (;;) {
-    const leftMs = deadlineMs - clock.monotonicMs();
-    const reads = others.map(({ peerUrls }) => calls.downgradeEnabled(peerUrls, leftMs));
-    haveAll = (await Promise.allSettled(reads)).filter(({ status }) => status === "fulfilled").length;
-    if (haveAll > voters.length / 2) return;
-    if (clock.monotonicMs() + READ_AGAIN_MS >= deadlineMs) break;
-    await pause(clock, READ_AGAIN_MS);
-  }
+  const wanted = Math.floor(voters.length / 2) + 1;
+  const readable = await readableMembers(others, { wanted, timeoutMs: JOIN_TIMEOUT_MS }, world);
+  if (readable.length >= wanted) return;
   throw new BootstrapError(
     `member ${hexId(self.id)} has run before, and its data dir is empty: writes that it acknowledged may be missing elsewhere, for only ` +
-      `${String(haveAll)} of the other members can be read from, and ${String(Math.floor(voters.length / 2) + 1)} are needed; ` +
+      `${String(readable.length)} of the other members can be read from, and ${String(wanted)} are needed; ` +
       "start them first, and this one then",
   );
 }

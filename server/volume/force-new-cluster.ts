@@ -1,7 +1,8 @@
-import { hexId, type NodeId } from "../base/ids.ts";
-import { parseMemberContext } from "../cluster/member-json.ts";
-import { ConfChangeType, type ConfChangeV2, type ConfState, type Entry } from "../proto/raft-message.ts";
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
+import { parseMemberContext, type MemberContext } from "../cluster/member-json.ts";
+import { ConfChangeType, EntryType, type ConfChangeV2, type ConfState, type Entry } from "../proto/raft-message.ts";
 import type { Logger } from "../ports/logger.ts";
+import type { PeerAddress } from "../ports/network.ts";
 import {
   asConfChangeV2,
   confChangeOfEntry,
@@ -19,18 +20,24 @@ export interface ForceOptions {
   readonly wal: Pick<Wal, "append">;
   readonly log: RecoveredLog;
   readonly logger: Logger;
+  /** The members as the store has them. */
+  readonly members: readonly PeerAddress[];
+  /** Called before anything is written, with the members that would be removed; rejects if they must stay. */
+  readonly check: (others: readonly PeerAddress[]) => Promise<void>;
 }
 
 /**
- * Makes a cluster of one out of a member's log (--force-new-cluster): what is not known to be committed is dropped, and
- * the removal of all other members is written behind the rest, as committed, without asking anybody. The changes go the
+ * Makes a cluster of one out of a member's log (--force-new-cluster):
+ * the removal of all other members is appended, as committed, without asking anybody. The changes go the
  * way of any other once the member runs. Rejects with a BootstrapError if the member has no vote.
  */
-export async function forceNewCluster({ selfId, wal, log, logger }: ForceOptions): Promise<RecoveredLog> {
-  const commit = Math.max(log.hardState.commit, log.appliedIndex);
+export async function forceNewCluster(options: ForceOptions): Promise<RecoveredLog> {
+  const { selfId, wal, log, logger } = options;
+  const commit = lastKept(log);
   const committed = log.entries.filter(({ index }) => index <= commit);
   const members = membersAfter(
     log.confState,
+    options.members,
     committed.filter(({ index }) => index > log.appliedIndex),
   );
   if (!members.voters.has(selfId)) throw new BootstrapError(withoutVote(selfId));
@@ -42,6 +49,7 @@ export async function forceNewCluster({ selfId, wal, log, logger }: ForceOptions
     ),
   ];
   if (changes.length === 0) return log;
+  await options.check([...members.addresses.values()].filter(({ id }) => id !== selfId));
   const { term } = log.hardState;
   const entries = changes.map((entry, position) => ({ ...entry, term, index: commit + 1 + position }));
   const hardState = { ...log.hardState, commit: commit + entries.length };
@@ -55,17 +63,34 @@ export async function forceNewCluster({ selfId, wal, log, logger }: ForceOptions
   return { ...log, entries: [...committed, ...entries], hardState };
 }
 
+/**
+ * Entries beyond the known commit index stay, although etcd drops them: the leader may have acknowledged them before it could
+ * tell this member. Only a change of members that may not be committed goes, with all that follows it.
+ */
+function lastKept({ hardState, appliedIndex, entries }: RecoveredLog): Index {
+  const commit = Math.max(hardState.commit, appliedIndex);
+  const change = entries.find(({ index, type }) => index > commit && type !== EntryType.Normal);
+  return change ? change.index - 1 : Math.max(commit, entries.at(-1)?.index ?? 0);
+}
+
 interface EffectiveMembers {
+  /** Of the members that no entry has removed. */
+  readonly addresses: ReadonlyMap<NodeId, PeerAddress>;
   /** Everybody that may take part; a removal of somebody who does not is passed over when it is applied. */
   readonly ids: ReadonlySet<NodeId>;
   readonly voters: ReadonlySet<NodeId>;
   readonly isJoint: boolean;
 }
 
-function membersAfter(confState: ConfState | undefined, pending: readonly Entry[]): EffectiveMembers {
+function membersAfter(
+  confState: ConfState | undefined,
+  stored: readonly PeerAddress[],
+  pending: readonly Entry[],
+): EffectiveMembers {
   const { voters = [], votersOutgoing = [], learners = [], learnersNext = [] } = confState ?? {};
   const ids = new Set([...voters, ...votersOutgoing, ...learners, ...learnersNext]);
   const voting = new Set(voters);
+  const addresses = new Map(stored.map((member) => [member.id, member]));
   let isJoint = votersOutgoing.length > 0;
   for (const entry of pending) {
     const given = confChangeOfEntry(entry);
@@ -74,24 +99,32 @@ function membersAfter(confState: ConfState | undefined, pending: readonly Entry[
     if (hasNoEffect(change, voting)) continue;
     if (isLeaveJoint(change)) isJoint = false;
     else if (jointEntryOf(change) !== "none") isJoint = true;
+    const { member } = contextOf(change);
+    if (member.peerUrls.length > 0) addresses.set(member.id, member);
     for (const { type, nodeId } of change.changes) {
+      if (type === ConfChangeType.RemoveNode) addresses.delete(nodeId);
       ids.add(nodeId);
       if (type === ConfChangeType.AddNode) voting.add(nodeId);
       else if (type !== ConfChangeType.UpdateNode) voting.delete(nodeId);
     }
   }
   ids.delete(0n);
-  return { ids, voters: voting, isJoint };
+  return { addresses, ids, voters: voting, isJoint };
 }
 
 /** Whether it will be refused when it is applied (`cluster/conf-change-plan`), as far as that is about who votes. */
-function hasNoEffect({ changes, context }: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
-  const { among } = parseMemberContext(context && context.length > 0 ? new TextDecoder().decode(context) : "{}");
+function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean {
+  const { changes } = change;
+  const { among } = contextOf(change);
   if (among && (among.length !== voters.size || !among.every((id) => voters.has(id)))) return true;
   const isRemoved = (id: NodeId): boolean =>
     changes.some(({ type, nodeId }) => type === ConfChangeType.RemoveNode && nodeId === id);
   const isRemovalOnly = changes.length > 0 && changes.every(({ type }) => type === ConfChangeType.RemoveNode);
   return isRemovalOnly && voters.size > 0 && [...voters].every(isRemoved);
+}
+
+function contextOf({ context }: ConfChangeV2): MemberContext {
+  return parseMemberContext(context && context.length > 0 ? new TextDecoder().decode(context) : "{}");
 }
 
 function withoutVote(selfId: NodeId): string {

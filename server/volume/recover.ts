@@ -28,6 +28,7 @@ import {
 } from "./data-verdict.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
 import { begin, EMPTY_CONF_STATE, makeStore } from "./first-start.ts";
+import { checkForce, recordForce } from "./force-guard.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { loadStore } from "./load-store.ts";
 import { newLogMark, readLogMark, writeLogMark, writeStoreMark, type LogMark } from "./log-mark.ts";
@@ -64,6 +65,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     const member = resumed ?? (await begin(options));
     // Another member, or a person's decision.
     if (member.isFresh || options.forcesNewCluster) await removalMark.forget();
+    await recordForce(options);
     return { ...member, removalMark, lock: { release } };
   } catch (error) {
     await release();
@@ -76,7 +78,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
 /** Undefined if the member's first start ended before its log held anything: it begins again. */
 async function restart(options: RecoverOptions, found: Resumable): Promise<RecoveredMember | undefined> {
   const { disk, folder } = options;
-  const { selfId, hasBegun } = found.log.contents;
+  const { selfId, clusterId, hasBegun } = found.log.contents;
   await syncNames(disk, folder);
   const mark = found.log.mark ?? newLogMark(found.log.contents, options.random);
   const place = found.store ?? { folder: storeFolder(folder, 0), mark: undefined, namedAfter: 0 };
@@ -92,12 +94,20 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
     const position = judgePositions(found.log, place, state);
     if (position.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${position.reason}`);
     const opened = await openLog(options, found.log, position, state);
+    const log = options.forcesNewCluster
+      ? await forceNewCluster({
+          ...opened,
+          selfId,
+          logger: options.logger,
+          members: machine.membership.members,
+          check: (others) => checkForce(clusterId, others, options),
+        })
+      : opened.log;
     await removeLeftovers(disk, folder, place.folder);
     await bindTogether(disk, folder, mark, { log: found.log, store: place });
     const confState = state.confState ?? EMPTY_CONF_STATE;
     const replica: Replica = { machine, store, storeFolder: place.folder, confState };
-    const { clusterId } = found.log.contents;
-    return { selfId, clusterId, mark, replica, ...opened, peers: [], isFresh: false };
+    return { selfId, clusterId, mark, replica, wal: opened.wal, log, peers: [], isFresh: false };
   } catch (error) {
     await store.close();
     throw error;
@@ -122,7 +132,7 @@ function checkState({ storageVersion, failedEntries }: StateMachine, folder: Dat
 }
 
 async function openLog(
-  { disk, folder, walSegmentBytes: segmentBytes, logger, forcesNewCluster }: RecoverOptions,
+  { disk, folder, walSegmentBytes: segmentBytes, logger }: RecoverOptions,
   { contents: { selfId, clusterId } }: FoundLog,
   { kind, marker }: Exclude<PositionVerdict, { kind: "refuse" }>,
   state: RecoveredState,
@@ -146,7 +156,7 @@ async function openLog(
           appliedIndex: state.index,
           confState: state.confState,
         };
-  return { wal, log: forcesNewCluster ? await forceNewCluster({ selfId, wal, log, logger }) : log };
+  return { wal, log };
 }
 
 /** Log and store of an earlier release get their marks, now that they fit; a store learns where its log has moved to. */

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../support/cluster.ts";
 import { run, etcdBinary, startKvorum } from "../../support/etcd-binaries.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
 test("of three members one goes on alone with all the data, and stays alone", async () => {
@@ -26,4 +27,25 @@ test("of three members one goes on alone with all the data, and stays alone", as
   const again = await startKvorum(dataDir, "--name", "m0");
   expect(again.etcdctl("get", "", "--prefix", "--count-only", "--write-out=fields")).toContain('"Count" : 21');
   expect(again.etcdctl("member", "list").trim().split("\n")).toHaveLength(1);
+});
+
+test("a flag that was left in place removes no member that has joined since, even if none of them answers", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const forced = cluster.member(0);
+  const force = async (): Promise<void> => {
+    for (const member of cluster.members) await member.kill();
+    forced.start("--force-new-cluster");
+    await forced.ready();
+  };
+  await force();
+  const driver = new MembershipDriver(cluster);
+  await driver.promote(await driver.addLearner());
+  await expect(force()).rejects.toThrow("was given at the last start, too");
+  await cluster.start();
+  expect(await driver.list()).toHaveLength(2);
+  // After a start without it the flag is a decision again, and repeating it harms nobody while the member is alone.
+  await force();
+  await force();
+  expect((await forced.client.members()).members).toHaveLength(1);
 });

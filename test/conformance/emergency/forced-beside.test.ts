@@ -4,7 +4,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const REFUTED = "a peer takes this member for a removed one, and the majority does not";
 
-test("a majority beside a member that was started with --force-new-cluster can be restarted one by one, and after it in a blackout", async () => {
+test("--force-new-cluster is refused beside a majority; one that was out of reach can be restarted one by one, and after it in a blackout", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -12,6 +12,14 @@ test("a majority beside a member that was started with --force-new-cluster can b
   await forced.kill();
   await second.client.put("a", "", 10_000);
   forced.start("--force-new-cluster");
+  await forced.ended();
+  expect(forced.exit).toBe(1);
+  expect(forced.lastLog(1)).toContain("the cluster still works");
+  // It cannot know of a majority that does not answer.
+  for (const member of [second, third]) member.signal("SIGSTOP");
+  forced.start("--force-new-cluster");
+  await forced.ready();
+  for (const member of [second, third]) member.signal("SIGCONT");
   await Promise.all([second, third].map((member) => member.logged(REFUTED, 20_000)));
   await second.kill();
   // Longer than a member without a leader has patience.

@@ -29,9 +29,16 @@ function logWith(confState: Partial<ConfState>, changes: ReadonlyMap<number, Ent
 async function force(log: RecoveredLog) {
   const appended: WalAppend[] = [];
   const wal = { append: async (append: WalAppend) => void appended.push(append) };
-  const forced = await forceNewCluster({ selfId: SELF, wal, log, logger: silentLogger });
+  const forced = await forceNewCluster({
+    selfId: SELF,
+    wal,
+    log,
+    logger: silentLogger,
+    members: [],
+    check: async () => undefined,
+  });
   const changes = forced.entries
-    .filter(({ index }) => index > 8)
+    .filter(({ term }) => term === 4)
     .map((entry) => {
       const change = confChangeOfEntry(entry);
       return change === undefined ? "other" : "changes" in change ? "leave joint" : `remove ${String(change.nodeId)}`;
@@ -47,16 +54,18 @@ const enterJoint = entryOfConfChange({
   context: undefined,
 });
 
-test("the removals stand behind what is committed, in the present term, committed and on disk", async () => {
+test("the removals stand behind every write that may have been acknowledged, in the present term, committed and on disk", async () => {
   const { forced, appended, changes } = await force(logWith({ voters: [1n, 2n, 3n] }));
   expect(changes).toEqual(["remove 2", "remove 3"]);
   expect(forced.entries.map(({ index, term }) => [index, term]).slice(7)).toEqual([
     [8, 3],
-    [9, 4],
-    [10, 4],
+    [9, 3],
+    [10, 3],
+    [11, 4],
+    [12, 4],
   ]);
-  expect(forced.hardState).toEqual({ term: 4, vote: 2n, commit: 10 });
-  expect(appended).toEqual([{ entries: forced.entries.slice(8), hardState: forced.hardState, sync: true }]);
+  expect(forced.hardState).toEqual({ term: 4, vote: 2n, commit: 12 });
+  expect(appended).toEqual([{ entries: forced.entries.slice(10), hardState: forced.hardState, sync: true }]);
 });
 
 test.each<[string, Partial<ConfState>, ReadonlyMap<number, Entry>, readonly string[]]>([
