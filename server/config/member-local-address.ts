@@ -14,5 +14,10 @@ const UNSPECIFIED = new Set(["0.0.0.0", "::"]);
 export function memberLocalAddress({ featureGates, initialAdvertisePeerUrls }: LocalAddressConfig): string | undefined {
   if (!featureGates.SetMemberLocalAddr) return undefined;
   const hosts = initialAdvertisePeerUrls.flatMap((url) => ("host" in url ? [url.host] : []));
-  return hosts.find((host) => isIpAddress(host) && !LOOPBACK.test(host) && !UNSPECIFIED.has(host));
+  return hosts.find((host) => isIpAddress(host) && !isLoopback(host) && !UNSPECIFIED.has(host));
+}
+
+/** Whether only this machine can reach a host. */
+export function isLoopback(host: string): boolean {
+  return host === "localhost" || LOOPBACK.test(host);
 }

@@ -22,6 +22,8 @@ export type OpenLog = (start: LogStart, parts: LogParts) => Log;
 export interface LogHome {
   /** Binds the peer URLs; rejects with the URL that cannot be had. */
   listen(): Promise<void>;
+  /** The peer URLs of the members that have called since `listen`, and wait for an answer. */
+  callers(): Promise<readonly string[]>;
   /** Answers the operator on the peer port from now on, and peers while there is no log; without it nobody is answered until then. */
   serve(answer: SmallAnswer): void;
   /** Of the spare room a log takes what it needs on a full disk. */

@@ -47,6 +47,10 @@ export class LogHost implements LogHome {
     return this.#port.listen(peerServerTls(this.#options.tls, this.#options.logger));
   }
 
+  async callers(): Promise<readonly string[]> {
+    return this.#port.callers();
+  }
+
   serve(answer: SmallAnswer): void {
     this.#start(
       memberPeerHandler(answer, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),

@@ -58,6 +58,7 @@ const host = new LogHost({ config, tls, logger, guard, metrics, clock, onFatal }
 
 const calls: ThreadCalls = {
   listen: () => host.listen(),
+  callers: () => host.callers(),
   serve: () => {
     host.serve((request) => link.ask("answer", request));
   },

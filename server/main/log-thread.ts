@@ -79,6 +79,10 @@ export class LogThread implements LogHome {
     }
   }
 
+  callers(): Promise<readonly string[]> {
+    return this.#link.ask("callers");
+  }
+
   serve(answer: SmallAnswer): void {
     this.#answer = answer;
     this.#link.tell("serve", []);

@@ -13,11 +13,14 @@ import { openFilesMax } from "../host/open-files-max.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 import { sendError } from "../transport/http-exchange.ts";
+import { senderUrls } from "../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../transport/peer-http.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
 
 /** A question of members of a new cluster to each other before they are anybody: who has been born? */
 const MEMBERS_PATH = "/members";
+/** More URLs than the members of a cluster have. */
+const MAX_CALLERS = 32;
 
 /**
  * The peer URLs: bound early like the client's, served once the member knows who it is. Until then requests wait, but for
@@ -81,6 +84,11 @@ export class PeerPort {
     this.#server.off("request", this.#onEarly).on("request", handler);
     for (const [request, response] of this.#early.splice(0)) handler(request, response);
     this.#logger.info("serving peer traffic", { address: this.#config.listenPeerUrls.map((url) => url.text) });
+  }
+
+  /** The peer URLs of the members whose requests wait for this one to start. */
+  callers(): readonly string[] {
+    return [...new Set(this.#early.flatMap(([request]) => senderUrls(request.headers)))].slice(0, MAX_CALLERS);
   }
 
   /** A member is on the other side: the connection is not closed to make room for another one. */

@@ -24,6 +24,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
 import { peerCalls } from "../transport/peer-calls.ts";
 import { PeerClient } from "../transport/peer-client.ts";
+import { earlyCallers } from "./early-callers.ts";
 import { foundingConfig } from "./founding-config.ts";
 import type { LogHome } from "./log-home.ts";
 import { nodeConfig } from "./node-config.ts";
@@ -105,6 +106,8 @@ export async function startMember({
       openStore: (path) => openLeveldownStore(path, path.startsWith(folder.snapshots) ? undefined : care),
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeTakingPart: supervision?.beforeTakingPart,
+      // Under the operator a permit says whether a cluster may be founded.
+      earlyCallers: supervision ? undefined : () => earlyCallers(config, logHome),
       callsFrom: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await logHome.prepare(settings, spare),
       onRemoved(advice) {

@@ -32,6 +32,7 @@ export interface OpenedLog {
 /** What the process asks of the log's thread. */
 export interface ThreadCalls {
   listen(): Promise<void>;
+  callers(): Promise<readonly string[]>;
   /** From now on the process answers what `answer` is asked. */
   serve(): void;
   open(log: OpenedLog): void;

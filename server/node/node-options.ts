@@ -8,7 +8,7 @@ import type { Log, LogClient, LogStart } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/auto-compactor.ts";
-import type { InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
+import type { EarlyCallers, InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
 import type { DataFolder } from "../volume/data-folder.ts";
 import type { NodeTallies } from "../replica/node-tallies.ts";
 import type { SameUrls } from "../volume/same-urls.ts";
@@ -76,6 +76,7 @@ export interface NodeWorld {
   readonly callsFrom: (clusterId: ClusterId | undefined) => PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
+  readonly earlyCallers?: EarlyCallers | undefined;
   /**
    * Awaited once the member's log is on disk and before it says or hears anything: what has to be durable before others
    * can know of this member. If it rejects, the start has failed and nobody has heard of it.

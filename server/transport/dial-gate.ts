@@ -3,6 +3,8 @@ import type { Clock, Timer } from "../ports/clock.ts";
 /** From the begin of an attempt that fails to the next one: this at first, twice as long after each further failure. */
 const FIRST_WAIT_MS = 100;
 const MAX_WAIT_MS = 1000;
+/** A closed port burdens nobody, and a process that opens it on an empty disk has to hear of its cluster soon (`main/early-callers`). */
+const MAX_REFUSED_WAIT_MS = 200;
 
 export interface DialGateOptions {
   readonly clock: Clock;
@@ -60,11 +62,11 @@ export class DialGate {
     this.#next();
   }
 
-  /** An attempt ended without an answer. */
-  failed(): void {
+  /** An attempt ended without an answer; `isRefused`: nothing listens at the port. */
+  failed(isRefused = false): void {
     this.#dials--;
     this.#isOpen = this.#streams > 0;
-    this.#waitMs = Math.min(Math.max(2 * this.#waitMs, FIRST_WAIT_MS), MAX_WAIT_MS);
+    this.#waitMs = Math.min(Math.max(2 * this.#waitMs, FIRST_WAIT_MS), isRefused ? MAX_REFUSED_WAIT_MS : MAX_WAIT_MS);
     if (!this.#isOpen) this.#options.onFailed();
     this.#next();
   }

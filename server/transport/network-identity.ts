@@ -40,6 +40,11 @@ export function headerOf(headers: IncomingHttpHeaders, name: string): string | u
   return Array.isArray(value) ? value[0] : value;
 }
 
+/** Where the sender of a request to a raft endpoint can be reached, as it says. */
+export function senderUrls(headers: IncomingHttpHeaders): readonly string[] {
+  return (headerOf(headers, "x-peerurls") ?? "").split(",").filter((url) => URL.canParse(url));
+}
+
 /** An id as it stands in headers and paths; undefined if it is none. */
 export function parseHexId(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;

@@ -4,7 +4,7 @@ import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { isMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
-import { headerOf, incompatibility, parseHexId } from "./network-identity.ts";
+import { headerOf, incompatibility, parseHexId, senderUrls } from "./network-identity.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
@@ -115,10 +115,8 @@ export class RaftHttp {
 
   /** A member that this one does not know yet says where it can be answered. */
   #rememberSender({ request: { headers } }: Exchange, id = parseHexId(headerOf(headers, "x-server-from") ?? "")): void {
-    const urls = headerOf(headers, "x-peerurls");
     const { network, handlers } = this.#options;
-    if (id !== undefined && id !== 0n && urls !== undefined && urls !== "" && !handlers.isKnown(id))
-      network.addRemote(id, urls.split(","));
+    if (id !== undefined && id !== 0n && !handlers.isKnown(id)) network.addRemote(id, senderUrls(headers));
   }
 }
 

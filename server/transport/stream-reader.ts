@@ -109,8 +109,8 @@ export class StreamReader {
     }
     const attempt: Attempt = { request, url, lastHeardMs: this.#lastDialMs, isAnswered: false, end: undefined };
     this.#attempt = attempt;
-    request.on("error", (error) => {
-      this.#fail(attempt, error.message);
+    request.on("error", (error: NodeJS.ErrnoException) => {
+      this.#fail(attempt, error.message, error.code === "ECONNREFUSED");
     });
     request.on("response", (response) => {
       if (this.#attempt === attempt) this.#answered(attempt, response);
@@ -177,7 +177,7 @@ export class StreamReader {
     });
   }
 
-  #fail(attempt: Attempt, reason: string): void {
+  #fail(attempt: Attempt, reason: string, isRefused = false): void {
     if (this.#attempt !== attempt) return;
     this.#attempt = undefined;
     attempt.request.destroy();
@@ -187,7 +187,7 @@ export class StreamReader {
     // A stream that was up says nothing about the URL.
     this.#retry(end ? undefined : attempt.url, reason);
     // The other stream may be next, and is to see which URL failed.
-    if (!attempt.isAnswered) this.#options.gate.failed();
+    if (!attempt.isAnswered) this.#options.gate.failed(isRefused);
   }
 
   #retry(unreachableUrl: string | undefined, reason: string): void {

@@ -53,11 +53,23 @@ export class BootstrapError extends ExplainedError {
 /** A start as the wrong member, or in the wrong cluster: trying again does not help. */
 export class WrongMemberError extends BootstrapError {}
 
-/** The identity of a member of a new cluster, once no peer says that it was born before. */
-export async function bootstrapNew(cluster: InitialCluster, calls: PeerCalls): Promise<Identity> {
+/** Listens for members that miss this one, and resolves with their peer URLs. */
+export type EarlyCallers = () => Promise<readonly string[]>;
+
+/**
+ * The identity of a member of a new cluster, once no peer says that it was born before. The flags of a lone founder name
+ * nobody to ask: members that joined it later are known by their calls.
+ */
+export async function bootstrapNew(
+  cluster: InitialCluster,
+  calls: PeerCalls,
+  earlyCallers?: EarlyCallers,
+): Promise<Identity> {
   const identity = newClusterIdentity(cluster);
-  const self = must(identity.peers.find((member) => member.id === identity.selfId));
-  await refuseSecondBirth(self, identity.peers, calls);
+  const { selfId, peers } = identity;
+  const founders = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
+  const callers = founders.length === 0 && earlyCallers ? await earlyCallers() : [];
+  await refuseSecondBirth(selfId, [...founders, ...callers.map((url) => [url])], calls);
   return identity;
 }
 
@@ -214,20 +226,18 @@ function withIds(cluster: InitialCluster): readonly RemoteMember[] {
 
 /** A member that the others have seen alive once must not begin again with an empty disk. */
 async function refuseSecondBirth(
-  self: RemoteMember,
-  members: readonly RemoteMember[],
+  selfId: NodeId,
+  peers: readonly (readonly string[])[],
   calls: PeerCalls,
 ): Promise<void> {
-  const answers = await Promise.allSettled(
-    members.filter((member) => member.id !== self.id).map((member) => calls.members(member.peerUrls, PEER_TIMEOUT_MS)),
-  );
+  const answers = await Promise.allSettled(peers.map((peerUrls) => calls.members(peerUrls, PEER_TIMEOUT_MS)));
   for (const answer of answers) {
     if (answer.status === "rejected") continue;
-    const known = answer.value.members.find((member) => member.id === self.id);
+    const known = answer.value.members.find((member) => member.id === selfId);
     if (known && known.clientUrls.length > 0) {
       throw new BootstrapError(
-        `member ${hexId(self.id)} has already been bootstrapped: its data dir is empty but the cluster knows it; ` +
-          "start it with --initial-cluster-state=existing to join again, or, if the others cannot do without what it held, " +
+        `member ${hexId(selfId)} has already been bootstrapped: its data dir is empty but the cluster knows it; ` +
+          "start it with --initial-cluster-state=existing and all members in --initial-cluster to join again, or, if the others cannot do without what it held, " +
           'remove it and add it again ("etcdctl member remove", "etcdctl member add")',
       );
     }

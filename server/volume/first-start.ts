@@ -25,9 +25,11 @@ export const EMPTY_CONF_STATE = {
  * gets its name, then the log's first entry is written. Only for a data dir in which nothing has ever been kept.
  */
 export async function begin(options: RecoverOptions): Promise<RecoveredMember> {
-  const { disk, folder, cluster, clusterState, calls } = options;
+  const { disk, folder, cluster, clusterState, calls, earlyCallers } = options;
   const identity =
-    clusterState === "new" ? await bootstrapNew(cluster, calls) : await bootstrapExisting(cluster, options);
+    clusterState === "new"
+      ? await bootstrapNew(cluster, calls, earlyCallers)
+      : await bootstrapExisting(cluster, options);
   await discardStores(disk, folder);
   const origin = clusterState === "new" ? NO_DATA : undefined;
   const { wal, mark } = (await unbegunWal(options, identity, origin)) ?? (await makeWal(options, identity, origin));

@@ -7,7 +7,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
-import type { InitialCluster } from "./bootstrap.ts";
+import type { EarlyCallers, InitialCluster } from "./bootstrap.ts";
 import type { DataFolder } from "./data-folder.ts";
 import type { LogMark } from "./log-mark.ts";
 import type { RecoveredLog } from "../ports/log.ts";
@@ -30,6 +30,7 @@ export interface RecoverOptions {
   readonly calls: PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
+  readonly earlyCallers?: EarlyCallers | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lock: (folder: string) => Promise<DiskLock>;

@@ -42,13 +42,16 @@ async function expectKeys(members: readonly ClusterMember[], keys: readonly stri
   for (const each of found) expect(each).toEqual(found[0]);
 }
 
-test("a founder that comes back first, with an empty disk, finds out who remembers it", async () => {
+test("a founder with an empty disk never serves beside its cluster; if it comes back first, it finds out who remembers it", async () => {
   const cluster = await started(1);
   const driver = new MembershipDriver(cluster);
   for (let i = 0; i < 2; i++) await driver.promote(await driver.addLearner());
   const [founder, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
-  for (const member of cluster.members) await member.kill();
+  await founder.kill();
   wipe(founder);
+  founder.start();
+  await expect(founder.ready()).rejects.toThrow("has already been bootstrapped");
+  for (const member of others) await member.kill();
   await start([founder]);
   await founder.client.put("ghost", "");
   await start(others);

@@ -41,16 +41,19 @@ describe("the gate before a peer", () => {
     expect(events).toEqual(["a", "failed", "c", "failed", "a"]);
   });
 
-  test("doubles the time between the begins of attempts that fail from 100 ms to a second", () => {
+  test.each([
+    ["a second", false, [0, 100, 200, 400, 800, 1000, 1000]],
+    ["200 ms at a closed port", true, [0, 100, ...Array.from({ length: 19 }, () => 200)]],
+  ])("doubles the time between the begins of attempts that fail from 100 ms to %s", (_, isRefused, waitsMs) => {
     const beganMs: number[] = [];
     const dial = (): void => {
       beganMs.push(clock.monotonicMs());
-      gate.failed();
+      gate.failed(isRefused);
       gate.enter(dial);
     };
     gate.enter(dial);
     for (let ms = 0; ms < 4000; ms++) clock.advance(1);
-    expect(beganMs.map((ms, i) => ms - (beganMs[i - 1] ?? ms))).toEqual([0, 100, 200, 400, 800, 1000, 1000]);
+    expect(beganMs.map((ms, i) => ms - (beganMs[i - 1] ?? ms))).toEqual(waitsMs);
   });
 
   test("begins anew with short times once the peer has answered", () => {
