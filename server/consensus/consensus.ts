@@ -18,7 +18,7 @@ import type { PeerHandlers } from "../ports/peer-handlers.ts";
 import type { ConfChange, ConfChangeV2, Entry } from "../proto/raft-message.ts";
 import { entryOfConfChange } from "../raft/conf-change.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
-import { RawNode } from "../raft/raw-node.ts";
+import type { RawNode } from "../raft/raw-node.ts";
 import type { Wal } from "../wal/wal.ts";
 import { Abstention } from "./abstention.ts";
 import { Awareness } from "./awareness.ts";
@@ -29,20 +29,15 @@ import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
 import type { LogTallies } from "./log-tallies.ts";
 import { LogShortener } from "./log-shortener.ts";
+import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
-import { entriesAfter, logInMemory, raftStorage } from "./raft-storage.ts";
+import { entriesAfter, logInMemory } from "./raft-storage.ts";
 import { ReadyLoop } from "./ready-loop.ts";
 import { OtherData } from "./other-data.ts";
 import { RemovalClaims } from "./removal-claims.ts";
 import { SnapshotSending } from "./snapshot-sending.ts";
 import { StuckDisk } from "./stuck-disk.ts";
 import { StuckState } from "./stuck-state.ts";
-
-/** etcd's raft settings: bytes per append message, messages in flight to one follower. */
-const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
-const MAX_INFLIGHT_MESSAGES = 512;
-/** Bytes that a leader has in its log and that are not applied yet; what comes then waits, with its deadline. */
-const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
@@ -85,7 +80,7 @@ export class Consensus implements Log {
     this.#options = options;
     const { recovered, clock, logger, wal, members, removedIds, founders } = options;
     this.#log = logInMemory(recovered);
-    this.#raft = makeRaft(options, this.#log);
+    this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log);
     this.#firstElection = new FirstElection(
       { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
       this.#raft,
@@ -369,28 +364,4 @@ export class Consensus implements Log {
     if (leader !== NO_NODE) this.#removals.onLeader();
     this.#options.client.onLeader(leader, isLeader);
   }
-}
-
-function makeRaft(options: ConsensusOptions, log: MemoryStorage): RawNode {
-  const { selfId, electionTicks, preVote, recovered, random } = options;
-  return new RawNode({
-    id: selfId,
-    electionTicks,
-    heartbeatTicks: 1,
-    storage: raftStorage(log, recovered.confState),
-    applied: recovered.appliedIndex,
-    asyncStorageWrites: true,
-    maxSizePerMessage: MAX_SIZE_PER_MESSAGE,
-    maxCommittedSizePerReady: 0,
-    maxUncommittedEntriesSize: MAX_UNCOMMITTED_BYTES,
-    maxInflightMessages: MAX_INFLIGHT_MESSAGES,
-    maxInflightBytes: 0,
-    checkQuorum: true,
-    preVote,
-    readOnly: "safe",
-    disableProposalForwarding: false,
-    disableConfChangeValidation: false,
-    stepDownOnRemoval: true,
-    random,
-  });
 }

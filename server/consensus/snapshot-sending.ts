@@ -6,9 +6,6 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { LogShortener } from "./log-shortener.ts";
 
-/** etcd parses what a snapshot message carries besides the database: the store of the 2.x API, here without content. */
-const EMPTY_V2_STORE = new TextEncoder().encode("{}");
-
 export interface SnapshotSendingOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
   readonly log: Pick<MemoryStorage, "firstIndex">;
@@ -51,13 +48,13 @@ export class SnapshotSending {
       onStepped();
       return;
     }
-    const { metadata, sizeBytes } = offered;
+    const { data, metadata, sizeBytes } = offered;
     const release = async (): Promise<void> => {
       done();
       await offered.release();
     };
     network.sendSnapshot(
-      { ...message, index: log.firstIndex() - 1, snapshot: { data: EMPTY_V2_STORE, metadata } },
+      { ...message, index: log.firstIndex() - 1, snapshot: { data, metadata } },
       { sizeBytes, read: () => offered.read(), release },
     );
   }

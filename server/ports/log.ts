@@ -83,9 +83,7 @@ export interface ApplyBatch {
 }
 
 /** The database of this member, for a follower that is too far behind. */
-export interface OfferedSnapshot extends SnapshotBody {
-  readonly metadata: SnapshotMetadata;
-}
+export interface OfferedSnapshot extends SnapshotBody, Snapshot {}
 
 /** Proposals on offer: whoever has taken them says what has become of them, once. */
 export interface ProposalBatch {

@@ -45,6 +45,8 @@ export interface Network {
   activeSinceMs(id: NodeId): number | undefined;
   /** Whether anything has come from the peer since this process last stood still: until then it may be gone without our knowing. */
   isHeard(id: NodeId): boolean;
+  /** Whether the peer has shown itself to be etcd's server. */
+  isEtcd(id: NodeId): boolean;
   close(): Promise<void>;
 }
 

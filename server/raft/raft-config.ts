@@ -41,6 +41,11 @@ export interface RaftConfig {
   readonly disableConfChangeValidation: boolean;
   /** A leader that is removed or demoted steps down. */
   readonly stepDownOnRemoval: boolean;
+  /**
+   * Whether a member cannot apply a ConfChangeV2, as etcd's server cannot. It is sent a snapshot instead, and the application
+   * has to put its state as of now into that message.
+   */
+  readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
   readonly random: Random;
 }
 

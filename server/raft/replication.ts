@@ -1,7 +1,8 @@
 import { assert, must } from "../base/assert.ts";
-import type { NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
+import type { Index, NodeId } from "../base/ids.ts";
+import { EntryType, MessageType } from "../proto/raft-message.ts";
 import type { Entry } from "../proto/raft-message.ts";
+import { isJoint } from "./configuration.ts";
 import { payloadSize } from "./limit-entries.ts";
 import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
@@ -22,6 +23,9 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const entries = nextEntries(raft, progress);
   if (entries?.length === 0 && !evenIfEmpty) return false;
   if (entries === undefined) return evenIfEmpty && sendSnapshot(raft, to, progress);
+  const jointChange = entries.findLast(({ type }) => type === EntryType.ConfChangeV2);
+  if (jointChange && raft.config.lacksJointConsensus?.(to))
+    return sendSnapshotAfter(raft, to, progress, jointChange.index);
 
   const commit = raft.log.committed;
   send(raft, { type: MessageType.App, to, index, logTerm, entries, commit });
@@ -45,6 +49,16 @@ function sendSnapshot(raft: RaftState, to: NodeId, progress: Progress): boolean 
   if (snapshot === undefined) return false;
   assert(snapshot.metadata.index > 0, "where entries are compacted there is a snapshot");
   progress.becomeSnapshot(snapshot.metadata.index);
+  send(raft, { type: MessageType.Snap, to, snapshot });
+  return true;
+}
+
+/** Takes a follower past a joint change that it cannot apply, once the joint configuration has been left. */
+function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, change: Index): boolean {
+  const { applied } = raft.log;
+  const snapshot = raft.log.snapshot();
+  if (!progress.isRecentlyActive || !snapshot || applied < change || isJoint(raft.tracker.configuration)) return false;
+  progress.becomeSnapshot(applied);
   send(raft, { type: MessageType.Snap, to, snapshot });
   return true;
 }

@@ -175,7 +175,7 @@ export class MemberChanges {
   onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
     const id = changeId(change);
     if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
-    else if (id !== undefined && isJointNow && this.#canBeLeft()) this.#untilLeft.add(id);
+    else if (id !== undefined && isJointNow && this.#areEnoughStarted(0)) this.#untilLeft.add(id);
     else if (id !== undefined) this.#resolve(id, outcome);
     if (isJointNow) return;
     for (const left of this.#untilLeft) this.#resolve(left, outcome);
@@ -256,14 +256,18 @@ export class MemberChanges {
     }
   }
 
-  /** Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. */
+  /**
+   * Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. The exception is a
+   * new voter without which that phase could not be left, as the second of two: it may be an etcd.
+   */
   async #changeFor(id: bigint, { changes, context }: Wish): Promise<ConfChange | ConfChangeV2> {
     const first = must(changes[0]);
+    const member = this.#options.replica.machine.membership.member(first.nodeId);
     const isSimple =
+      (first.type === ConfChangeType.AddNode && !member && !this.#areEnoughStarted(1)) ||
       first.type === ConfChangeType.AddLearnerNode ||
       first.type === ConfChangeType.UpdateNode ||
-      (first.type === ConfChangeType.RemoveNode &&
-        this.#options.replica.machine.membership.member(first.nodeId)?.isLearner === true);
+      (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
     if (!isSimple && (await this.#options.canUseJoint())) {
       const among = this.#voters().map((voter) => voter.id);
       return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, among) };
@@ -278,12 +282,12 @@ export class MemberChanges {
   }
 
   /**
-   * Whether the joint configuration can be left before anybody else starts. With too few of its voters started it cannot: etcd
-   * answers then and waits for them, and so do we.
+   * Whether the voters that have started are a quorum, with so many added. If not, a joint configuration cannot be left before others
+   * start: etcd answers then and waits for them, and so do we.
    */
-  #canBeLeft(): boolean {
+  #areEnoughStarted(added: number): boolean {
     const voters = this.#voters();
-    return voters.filter((member) => member.name !== "").length >= quorumOf(voters.length);
+    return voters.filter((member) => member.name !== "").length >= quorumOf(voters.length + added);
   }
 
   #voters(): readonly Member[] {

@@ -3,6 +3,7 @@ import { Fifo } from "../base/fifo.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../backend/buckets.ts";
 import type { StoreScan } from "../backend/store.ts";
 import type { AppliedPosition } from "../backend/write-buffer.ts";
+import { V2Store } from "../cluster/v2-store.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { SnapshotBody } from "../ports/network.ts";
@@ -28,6 +29,8 @@ const MIN_BYTES_PER_SECOND = 256 * 1024;
 /** The database as it was at a position. */
 export interface TakenSnapshot extends SnapshotBody {
   readonly position: AppliedPosition;
+  /** The members at that position, for a raft message. */
+  readonly data: Uint8Array;
 }
 
 export interface SnapshotSourceOptions {
@@ -92,7 +95,8 @@ export class SnapshotSource {
     };
     const startMs = clock.monotonicMs();
     try {
-      const layout = await layOutDatabase(BUCKETS, this.#rowsOf(scan, isWanted));
+      const v2Store = new V2Store();
+      const layout = await layOutDatabase(BUCKETS, loadedInto(v2Store, this.#rowsOf(scan, isWanted)));
       const sizeBytes = databaseBytes(layout);
       const untilMs = startMs + MAX_VIEW_AGE_MS + (sizeBytes / MIN_BYTES_PER_SECOND) * 1000;
       const isInTime = (): boolean => clock.monotonicMs() < untilMs && isWanted();
@@ -100,6 +104,7 @@ export class SnapshotSource {
       return {
         position,
         sizeBytes,
+        data: v2Store.encode(),
         read: () => databasePieces(layout, BUCKETS, this.#rowsOf(scan, isInTime)),
         release,
       };
@@ -119,5 +124,15 @@ export class SnapshotSource {
       yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));
       await this.#options.turns.next();
     }
+  }
+}
+
+async function* loadedInto(
+  v2Store: V2Store,
+  slices: AsyncIterable<readonly SnapshotRow[]>,
+): AsyncGenerator<readonly SnapshotRow[]> {
+  for await (const rows of slices) {
+    for (const { bucket, key, value } of rows) v2Store.load(bucket, key, value);
+    yield rows;
   }
 }

@@ -178,7 +178,7 @@ export class DistantLog implements Log {
           if (!offered) return undefined;
           const body = this.#link.lend(() => offered.read());
           this.#snapshots.set(body.lent, offered);
-          return { ...body, metadata: offered.metadata, sizeBytes: offered.sizeBytes };
+          return { ...body, data: offered.data, metadata: offered.metadata, sizeBytes: offered.sizeBytes };
         }),
       releaseSnapshot: async (body) => {
         this.#link.takeBack(body);

@@ -82,8 +82,9 @@ export class DistantState implements LogClient {
   async offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined> {
     const offered = await this.#while(isWanted, (wanted) => this.#link.ask("offerSnapshot", wanted));
     if (!offered) return undefined;
-    const { metadata, sizeBytes } = offered;
+    const { data, metadata, sizeBytes } = offered;
     return {
+      data,
       metadata,
       sizeBytes,
       read: () => this.#link.read(offered),

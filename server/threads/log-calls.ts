@@ -46,8 +46,7 @@ export interface LogCalls {
 }
 
 /** A database on offer, whose bytes are lent. */
-export interface LentSnapshot extends Lent {
-  readonly metadata: SnapshotMetadata;
+export interface LentSnapshot extends Lent, Snapshot {
   readonly sizeBytes: number;
 }
 

@@ -34,6 +34,7 @@ const IS_LED = "X-Kvorum-Is-Led";
  */
 export class PeerData {
   readonly #options: PeerDataOptions;
+  readonly #etcdMembers = new Set<NodeId>();
 
   constructor(options: PeerDataOptions) {
     this.#options = options;
@@ -69,10 +70,17 @@ export class PeerData {
     return theirOrigin !== undefined && known !== undefined && theirs?.log !== known ? "their-disk" : undefined;
   }
 
+  /** Whether a member was last heard without these headers. */
+  isEtcd(member: NodeId): boolean {
+    return this.#etcdMembers.has(member);
+  }
+
   /** Remembers the log of a member that may be heard. */
   learn(member: NodeId, headers: IncomingHttpHeaders): void {
     const { logs, onJoinedAgain } = this.#options;
     const theirs = logIn(headers, LOG);
+    if (theirs) this.#etcdMembers.delete(member);
+    else this.#etcdMembers.add(member);
     if (!logs || theirs?.member !== member) return;
     const known = logs.of(member);
     if (known === theirs.log) return;

@@ -147,6 +147,10 @@ export class PeerNetwork implements Network {
     return this.#peers.get(id)?.isHeard ?? false;
   }
 
+  isEtcd(id: NodeId): boolean {
+    return this.data.isEtcd(id);
+  }
+
   /** The streams that the peer has opened here: messages for it go there, others by POST. */
   streamsTo(id: NodeId): readonly StreamKind[] {
     return this.#peers.get(id)?.attachedStreams ?? [];

@@ -222,17 +222,17 @@ export class Cluster {
 
   /**
    * Lays out a member for a running cluster. `joinCluster` is called with its peer URL and adds it to the cluster; the
-   * member starts with the URLs of all that the cluster then has. It may take the place of one that is dead.
+   * member starts with the URLs of all that the cluster then has. It may take the place of one that is dead, or run another binary.
    */
   async add(
     joinCluster: (peerUrl: string) => Promise<readonly { readonly name: string; readonly peerUrl: string }[]>,
-    dead?: ClusterMember,
+    { dead, binary }: { readonly dead?: ClusterMember | undefined; readonly binary?: ServerBinary | undefined } = {},
   ): Promise<ClusterMember> {
     const fresh = await this.#place();
     const place = dead ? { ...fresh, listenPeerUrl: dead.listenPeerUrl, peerUrl: dead.peerUrl } : fresh;
     const others = await joinCluster(place.peerUrl);
     const initial = [...others, place].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-    const member = this.#member(place, initial, "existing");
+    const member = this.#member(place, initial, "existing", binary);
     this.#members.push(member);
     return member;
   }
@@ -282,9 +282,10 @@ export class Cluster {
     place: { name: string; clientUrl: string; listenPeerUrl: string; peerUrl: string },
     initialCluster: string,
     state: "new" | "existing",
+    binary = this.#options.binary,
   ): ClusterMember {
     const { name, clientUrl, listenPeerUrl, peerUrl } = place;
-    const { binary, flags = [], isTls = false, tls, wrapper } = this.#options;
+    const { flags = [], isTls = false, tls, wrapper } = this.#options;
     const folder = join(this.folder, name);
     const own = [
       ["--name", name, "--data-dir", join(folder, "data")],

@@ -3,6 +3,7 @@ import { Cluster as ClusterService } from "../../server/proto/gen/rpc_pb.js";
 import { Membership, ReplaceResponse_Phase } from "../../server/proto/gen/kvorum_membership_pb.js";
 import type { Cluster, ClusterMember } from "./cluster.ts";
 import { details, type EtcdClient } from "./etcd-client.ts";
+import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const CHANGE_TIMEOUT_MS = 60_000;
@@ -29,19 +30,32 @@ export class MembershipDriver {
   }
 
   /** Adds a learner and starts it. */
-  async addLearner(): Promise<ClusterMember> {
-    const learner = await this.#cluster.add(async (peerUrl) => {
-      await this.#anywhere(
-        "a learner is added",
-        (client) =>
-          client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner: true }, CALL_TIMEOUT_MS),
-        "Peer URLs already exists",
-      );
-      return this.#others(peerUrl);
-    });
-    learner.start();
-    await learner.ready();
-    return learner;
+  addLearner(): Promise<ClusterMember> {
+    return this.add({ isLearner: true });
+  }
+
+  /** Adds a member and starts it, with the cluster's binary unless another one is named. */
+  async add({
+    isLearner,
+    binary,
+  }: {
+    readonly isLearner: boolean;
+    readonly binary?: ServerBinary;
+  }): Promise<ClusterMember> {
+    const member = await this.#cluster.add(
+      async (peerUrl) => {
+        await this.#anywhere(
+          "a member is added",
+          (client) => client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner }, CALL_TIMEOUT_MS),
+          "Peer URLs already exists",
+        );
+        return this.#others(peerUrl);
+      },
+      { binary },
+    );
+    member.start();
+    await member.ready();
+    return member;
   }
 
   /** Gives a learner its vote, as soon as it has caught up. */
@@ -77,7 +91,7 @@ export class MembershipDriver {
         await replace(peerUrl);
         return this.#others(peerUrl);
       },
-      isSameUrl ? member : undefined,
+      { dead: isSameUrl ? member : undefined },
     );
     successor.start();
     await waitUntil(

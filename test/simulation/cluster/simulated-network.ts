@@ -75,6 +75,7 @@ export class SimulatedNetwork {
       updatePeer: () => undefined,
       removePeer: (id) => void peers.delete(id),
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
+      isEtcd: () => false,
       isHeard: () => true,
       close: () => {
         this.#listeners.delete(listener.handlers.selfId);

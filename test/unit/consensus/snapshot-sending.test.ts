@@ -35,6 +35,7 @@ test("a database that is not there counts as not delivered", async () => {
 test("a follower is sent one database at a time, also by a leader who is elected again meanwhile", async () => {
   const { sending, sent } = sendingWith({
     metadata: { index: 9, term: 2, confState },
+    data: undefined,
     sizeBytes: 1,
     read: async function* () {},
     release: () => Promise.resolve(),

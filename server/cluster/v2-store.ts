@@ -1,0 +1,49 @@
+import { parseMemberContext } from "./member-json.ts";
+
+/** A value, or a folder. */
+type Tree = string | { readonly [name: string]: Tree };
+
+const decoder = new TextDecoder();
+
+/**
+ * The members as the store of etcd's 2.x API lists them, which a snapshot message carries beside the database (peer-protocol §5.6).
+ * Kvorum never reads it. etcd up to 3.6 applies every change of members to it as well, and panics if the member is not there.
+ */
+export class V2Store {
+  readonly #members: Record<string, Tree> = {};
+  readonly #removed: Record<string, Tree> = {};
+  #version: string | undefined;
+
+  /** Takes a row of the database; those that are not about the members are skipped. */
+  load(bucket: string, key: Uint8Array, value: Uint8Array): void {
+    if (bucket === "members") this.#members[decoder.decode(key)] = memberTree(decoder.decode(value));
+    else if (bucket === "members_removed") this.#removed[decoder.decode(key)] = "";
+    else if (bucket === "cluster" && decoder.decode(key) === "clusterVersion") this.#version = decoder.decode(value);
+  }
+
+  /** The `data` of a raft snapshot. */
+  encode(): Uint8Array {
+    const version = this.#version;
+    const cluster = {
+      members: this.#members,
+      removed_members: this.#removed,
+      ...(version !== undefined && { version }),
+    };
+    return new TextEncoder().encode(JSON.stringify({ Root: nodeOf([], { 0: cluster, 1: {} }) }));
+  }
+}
+
+function memberTree(json: string): Tree {
+  const { peerUrls, isLearner, name, clientUrls } = parseMemberContext(json).member;
+  return {
+    raftAttributes: JSON.stringify({ peerURLs: peerUrls, isLearner }),
+    attributes: JSON.stringify({ name, clientURLs: clientUrls }),
+  };
+}
+
+function nodeOf(path: readonly string[], tree: Tree): object {
+  const Path = `/${path.join("/")}`;
+  if (typeof tree === "string") return { Path, Value: tree };
+  const children = Object.entries(tree).map(([name, child]) => [name, nodeOf([...path, name], child)] as const);
+  return { Path, Children: Object.fromEntries(children) };
+}
