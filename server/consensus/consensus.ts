@@ -35,6 +35,7 @@ import { entriesAfter, logInMemory } from "./raft-storage.ts";
 import { ReadyLoop } from "./ready-loop.ts";
 import { OtherData } from "./other-data.ts";
 import { RemovalClaims } from "./removal-claims.ts";
+import { RollbackGuard } from "./rollback-guard.ts";
 import { SnapshotSending } from "./snapshot-sending.ts";
 import { StuckDisk } from "./stuck-disk.ts";
 import { StuckState } from "./stuck-state.ts";
@@ -64,6 +65,7 @@ export class Consensus implements Log {
   readonly #awareness: Awareness;
   readonly #removals: RemovalClaims;
   readonly #abstention: Abstention;
+  readonly #rollback: RollbackGuard;
   readonly #network: Network;
   readonly #leaving: LeavingLeader;
   readonly #stuckDisk: StuckDisk;
@@ -132,6 +134,7 @@ export class Consensus implements Log {
       past: options.pastRemoval,
       hasHadLeader: () => this.#hasHadLeader,
     });
+    this.#rollback = new RollbackGuard({ logger, raft: this.#raft, log: this.#log, members: this.#members });
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);
@@ -231,10 +234,11 @@ export class Consensus implements Log {
   readonly #tick = (): void => {
     this.#awareness.look();
     this.#abstention.look();
+    this.#rollback.look();
     this.#stuckDisk.tick();
     this.#stuckState.tick(this.#options.client.beats);
     // A leader need not stand for election, and one that was removed may still be handing over.
-    if (this.#isLeader || (!this.#removals.isInDoubt && !this.#abstention.isOn)) {
+    if (this.#isLeader || (!this.#removals.isInDoubt && !this.#abstention.isOn && this.#rollback.mayCampaign)) {
       this.#firstElection.beforeTick();
       this.#raft.tick();
     }
@@ -290,6 +294,7 @@ export class Consensus implements Log {
       awareness: this.#awareness,
       removals: this.#removals,
       abstention: this.#abstention,
+      rollback: this.#rollback,
       otherData: new OtherData({
         logger,
         client,

@@ -25,6 +25,12 @@ const SENTENCES: Readonly<Record<Exclude<DataDifference, "unlearned">, string>> 
   outlived:
     "a peer knows this member with another disk, and its cluster works without this member: if this one serves too, decide whose data " +
     "count, and stop the other side; if it does not, empty its data dir and start it with --initial-cluster-state=existing",
+  "their-twin":
+    "a second process calls as a member that answers at its own peer URLs, and is not heard: unless that member has just restarted, " +
+    "somebody runs a copy of its data dir",
+  "our-twin":
+    "a peer hears another process at this member's peer URLs, and not this one: unless this member has just restarted, its data dir is " +
+    "a copy. Stop this process; a new member begins with an empty data dir",
 };
 
 const HOLDS_THE_DATA =

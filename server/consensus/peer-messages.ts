@@ -12,6 +12,7 @@ import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { KnownMembers } from "./known-members.ts";
 import type { OtherData } from "./other-data.ts";
 import type { RemovalClaims } from "./removal-claims.ts";
+import type { RollbackGuard } from "./rollback-guard.ts";
 
 /** How often, and how many times, it is looked whether this member has the vote that an order to lead needs. */
 const EARLY_LOOK_MS = 10;
@@ -31,6 +32,7 @@ export interface PeerMessagesOptions {
   readonly client: LogClient;
   readonly removals: RemovalClaims;
   readonly abstention: Abstention;
+  readonly rollback: RollbackGuard;
   readonly otherData: OtherData;
   /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
@@ -42,7 +44,8 @@ export interface PeerMessagesOptions {
 
 /** What this member does with that which its peers send: raft gets the messages, the state's side the questions. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
-  const { selfId, clusterId, clock, raft, members, awareness, client, removals, canPropose, onStepped } = options;
+  const { selfId, clusterId, clock, raft, members, awareness, client, removals, rollback, canPropose, onStepped } =
+    options;
   const proposals = new ForwardedProposals({
     clock,
     canPropose,
@@ -63,7 +66,8 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     },
     onMessage(message) {
       // A removed member may still send; it must not disturb those who stay.
-      if (members.isRemoved(message.from) || options.abstention.refuses(message.type)) return;
+      if (members.isRemoved(message.from) || options.abstention.refuses(message.type) || rollback.refuses(message))
+        return;
       if (message.type === MessageType.Prop) {
         takeProposal(options, proposals, message);
       } else if (message.type === MessageType.TimeoutNow) takeOrderToLead(options, message, MAX_EARLY_LOOKS);
@@ -89,6 +93,10 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onJoinedAgain: (id) => {
       raft.forgetProgress(id);
       removals.onJoinedAgain(id);
+    },
+    appliedToRemember: () => rollback.appliedToRemember,
+    onRemembered: (by, applied) => {
+      rollback.onRemembered(by, applied);
     },
     onHangUp: (id) => {
       proposals.hangUp(id);

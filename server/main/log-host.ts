@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { hexId } from "../base/ids.ts";
 import type { Config } from "../config/config.ts";
@@ -82,7 +83,7 @@ export class LogHost implements LogHome {
       onFailure,
       random: cryptoRandom,
       connect: (handlers, peers) => {
-        const identity = { ...start, log: hexId(start.log) };
+        const identity = { ...start, log: hexId(start.log), incarnation: randomUUID() };
         const network = new PeerNetwork({
           ...identity,
           ...settings,

@@ -8,9 +8,12 @@ import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMemb
  * "their-disk": the peer has lost the disk that this member knew it with;
  * "our-disk": this member has lost the one that the peer knew;
  * "outlived": so it has, and the peer's cluster works without it;
- * "unlearned": this member has joined again with an empty disk, and the peer is to hear that first.
+ * "unlearned": this member has joined again with an empty disk, and the peer is to hear that first;
+ * "their-twin": a second process calls as the peer, beside the one at its URLs;
+ * "our-twin": this process is such a second one.
  */
-export type DataDifference = "beginning" | "their-disk" | "our-disk" | "outlived" | "unlearned";
+export type DataDifference =
+  "beginning" | "their-disk" | "our-disk" | "outlived" | "unlearned" | "their-twin" | "our-twin";
 
 /** A peer that waits for an answer. */
 export interface PeerCaller {
@@ -48,6 +51,10 @@ export interface PeerHandlers extends PeerQuestions {
   onOtherData(peer: NodeId, difference: DataDifference): void;
   /** A member has joined again with an empty disk, which its cluster can do without. */
   onJoinedAgain(peer: NodeId): void;
+  /** How far this member has applied its log, for its peers to remember; 0: they keep what they have. */
+  appliedToRemember(): Index;
+  /** What a peer remembers of that; told before any of its messages. */
+  onRemembered(by: NodeId, applied: Index): void;
   /** A peer has hung up, which may mean that what it proposed is wanted no more. */
   onHangUp(id: NodeId): void;
   /** Whether there is a leader. */

@@ -12,6 +12,11 @@ export interface EntryId {
   readonly term: Term;
 }
 
+/** Whether a log that ends with one entry is at least as up to date as one that ends with another (Raft thesis 3.6.1). */
+export function isUpToDate(end: EntryId, other: EntryId): boolean {
+  return end.term > other.term || (end.term === other.term && end.index >= other.index);
+}
+
 /** The replicated log: what storage holds, then what is unstable, and how far it is committed and applied. */
 export class Log {
   readonly #storage: Storage;
@@ -79,8 +84,7 @@ export class Log {
 
   /** Whether a log that ends with `theirs` holds everything that ours may have committed (Raft thesis 3.6.1). */
   isUpToDate(theirs: EntryId): boolean {
-    const ours = this.lastEntryId;
-    return theirs.term > ours.term || (theirs.term === ours.term && theirs.index >= ours.index);
+    return isUpToDate(theirs, this.lastEntryId);
   }
 
   /**

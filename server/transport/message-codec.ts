@@ -24,10 +24,15 @@ const WHOLE_MESSAGE = 2;
 /** Keeps an idle msgappv2 stream alive. */
 export const MSGAPP_LINK_HEARTBEAT: Uint8Array = Uint8Array.of(LINK_HEARTBEAT);
 
-/** Keeps an idle message stream alive: a heartbeat from and to nobody. */
-export const MESSAGE_LINK_HEARTBEAT: Uint8Array = encodeMessageFrame(
-  makeMessage({ type: MessageType.Heartbeat, to: NO_NODE }),
-);
+/** Keeps an idle message stream alive. In `commit`, which etcd does not read here, it tells how far the sender has applied its log. */
+export function encodeLinkHeartbeat(applied: Index): Uint8Array {
+  return encodeMessageFrame(makeMessage({ type: MessageType.Heartbeat, to: NO_NODE, commit: applied }));
+}
+
+/** A heartbeat from and to nobody is not for raft. */
+export function isLinkHeartbeat({ type, from, to }: Message): boolean {
+  return type === MessageType.Heartbeat && from === NO_NODE && to === NO_NODE;
+}
 
 /** One frame of the message stream; also the envelope that opens the body of a snapshot transfer. */
 export function encodeMessageFrame(message: Message): Uint8Array {
@@ -135,7 +140,7 @@ class FrameGatherer {
   }
 }
 
-/** Reads one message stream. Link heartbeats are passed over. A WireError means: close the connection. */
+/** Reads one message stream. Link heartbeats that tell nothing are passed over. A WireError means: close the connection. */
 export class MessageDecoder {
   readonly #gatherer = new FrameGatherer();
 
@@ -148,10 +153,9 @@ function readMessageFrame(buffer: Uint8Array, start: number): Found {
   const body = readBody(buffer, start, start);
   if (typeof body === "number") return { end: undefined, needed: body };
   const message = decodeMessage(body);
-  const isLinkHeartbeat = message.type === MessageType.Heartbeat && message.from === 0n && message.to === 0n;
   return {
     end: start + 8 + body.length,
-    message: isLinkHeartbeat ? undefined : message,
+    message: isLinkHeartbeat(message) && message.commit === 0 ? undefined : message,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { DataDifference } from "../ports/peer-handlers.ts";
 import { headerOf, parseHexId } from "./network-identity.ts";
 
@@ -7,6 +7,8 @@ import { headerOf, parseHexId } from "./network-identity.ts";
 export interface PeerLogs {
   of(member: NodeId): string | undefined;
   learn(member: NodeId, log: string): void;
+  appliedBy(member: NodeId): Index;
+  learnApplied(member: NodeId, applied: Index): void;
 }
 
 export interface PeerDataOptions {
@@ -15,10 +17,13 @@ export interface PeerDataOptions {
   readonly dataOrigin?: string | undefined;
   /** Tells this member's log from that which it may have had on another disk: 64 bits, hexadecimal. */
   readonly log?: string | undefined;
+  /** Random: tells this process from one that runs on a copy of its data dir. */
+  readonly incarnation?: string | undefined;
   readonly logs?: PeerLogs | undefined;
   /** Whether this member knows a leader, so that its cluster works. */
   readonly isLed: () => boolean;
   readonly onJoinedAgain: (member: NodeId) => void;
+  readonly onRemembered: (by: NodeId, applied: Index) => void;
 }
 
 /** Ours alone: in requests to raft endpoints and in the answers. A log is named with its member: another one may answer at a URL. */
@@ -26,7 +31,13 @@ const ORIGIN = "X-Kvorum-Data-Origin";
 const LOG = "X-Kvorum-Log";
 /** Which log the sender knows of whom it talks to. */
 const KNOWN_LOG = "X-Kvorum-Known-Log";
+/** How far that log was applied. */
+const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
 const IS_LED = "X-Kvorum-Is-Led";
+const INCARNATION = "X-Kvorum-Incarnation";
+
+/** The HTTP status for a twin. */
+export const TWIN_STATUS = 409;
 
 /**
  * Members compare their data before raft hears of each other. A founder begins with the same entries each time, so raft cannot tell
@@ -35,6 +46,8 @@ const IS_LED = "X-Kvorum-Is-Led";
 export class PeerData {
   readonly #options: PeerDataOptions;
   readonly #etcdMembers = new Set<NodeId>();
+  /** The processes that are being heard at the members' own URLs. */
+  readonly #incarnations = new Map<NodeId, string | undefined>();
 
   constructor(options: PeerDataOptions) {
     this.#options = options;
@@ -42,12 +55,14 @@ export class PeerData {
 
   /** What this member says of its data to a peer. */
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
-    const { selfId, dataOrigin, log, logs, isLed } = this.#options;
+    const { selfId, dataOrigin, log, logs, incarnation, isLed } = this.#options;
     const known = peer === undefined ? undefined : logs?.of(peer);
     return {
       ...(dataOrigin !== undefined && { [ORIGIN]: dataOrigin }),
       ...(log !== undefined && { [LOG]: named(selfId, log) }),
-      ...(peer !== undefined && known !== undefined && { [KNOWN_LOG]: named(peer, known) }),
+      ...(peer !== undefined &&
+        known !== undefined && { [KNOWN_LOG]: named(peer, known), [KNOWN_APPLIED]: String(logs?.appliedBy(peer)) }),
+      ...(incarnation !== undefined && { [INCARNATION]: incarnation }),
       ...(isLed() && { [IS_LED]: "true" }),
     };
   }
@@ -68,6 +83,32 @@ export class PeerData {
     const theirs = logIn(headers, LOG);
     const known = theirs && logs?.of(theirs.member);
     return theirOrigin !== undefined && known !== undefined && theirs?.log !== known ? "their-disk" : undefined;
+  }
+
+  /** The sender of these headers answers at a member's URLs, until the returned function is called. */
+  hear(member: NodeId, headers: IncomingHttpHeaders): () => void {
+    this.#incarnations.set(member, valueOf(headers, INCARNATION));
+    return () => {
+      this.#incarnations.delete(member);
+    };
+  }
+
+  /** Whether a caller is another process than the one that answers at its member's URLs: both would acknowledge and vote as one. */
+  isTwin(member: NodeId, headers: IncomingHttpHeaders): boolean {
+    const heard = this.#incarnations.get(member);
+    return heard !== undefined && heard !== valueOf(headers, INCARNATION);
+  }
+
+  /** Passes on how far the sender of these headers, who may be a stranger, remembers this member to have applied its log. */
+  recall(sender: NodeId, headers: IncomingHttpHeaders): void {
+    const { selfId, log, onRemembered } = this.#options;
+    const known = logIn(headers, KNOWN_LOG);
+    const applied = Number(valueOf(headers, KNOWN_APPLIED));
+    if (known?.member === selfId && known.log === log && Number.isSafeInteger(applied)) onRemembered(sender, applied);
+  }
+
+  learnApplied(member: NodeId, applied: Index): void {
+    this.#options.logs?.learnApplied(member, applied);
   }
 
   /** Whether a member was last heard without these headers. */

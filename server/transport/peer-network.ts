@@ -24,7 +24,8 @@ const LINK_HEARTBEAT_MS = 5000 / 3;
 /** Senders that are not members, as far as this member knows: a laggard's newer peers. */
 export const MAX_REMOTES = 32;
 
-export interface PeerNetworkOptions extends NetworkIdentity, Omit<PeerDataOptions, "isLed" | "onJoinedAgain"> {
+export interface PeerNetworkOptions
+  extends NetworkIdentity, Omit<PeerDataOptions, "isLed" | "onJoinedAgain" | "onRemembered"> {
   readonly handlers: PeerHandlers;
   readonly peers: readonly PeerAddress[];
   readonly clock: Clock;
@@ -61,6 +62,9 @@ export class PeerNetwork implements Network {
     this.data = new PeerData({
       ...options,
       isLed: () => handlers.isLed(),
+      onRemembered: (by, applied) => {
+        handlers.onRemembered(by, applied);
+      },
       onJoinedAgain: (id) => {
         this.#peers.get(id)?.dropQueued();
         handlers.onJoinedAgain(id);
@@ -266,7 +270,7 @@ export class PeerNetwork implements Network {
     this.#options.handlers.look();
     for (const peer of this.#peers.values()) {
       peer.checkDeadlines();
-      if (this.#ticks % 2 === 0) peer.heartbeat();
+      if (this.#ticks % 2 === 0) peer.heartbeat(this.#options.handlers.appliedToRemember());
     }
   }
 }

@@ -1,12 +1,12 @@
 import type { ServerResponse } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerAddress, SnapshotBody } from "../ports/network.ts";
 import type { DataDifference } from "../ports/peer-handlers.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import { DialGate } from "./dial-gate.ts";
-import type { EncodedEntries } from "./message-codec.ts";
+import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";
 import type { NetworkIdentity } from "./network-identity.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
@@ -141,7 +141,10 @@ export class Peer {
         gate: this.#gate,
         onMessages: (messages, bytes) => {
           metrics.receivedBytes(this.id, bytes);
-          for (const message of messages) onMessage(message);
+          for (const message of messages) {
+            if (isLinkHeartbeat(message)) data.learnApplied(this.id, message.commit);
+            else onMessage(message);
+          }
         },
       });
     this.#readers = STREAM_KINDS.map(makeReader);
@@ -228,8 +231,8 @@ export class Peer {
     for (const writer of Object.values(this.#writers)) writer.checkDeadline();
   }
 
-  heartbeat(): void {
-    for (const writer of Object.values(this.#writers)) writer.heartbeat();
+  heartbeat(applied: Index): void {
+    for (const writer of Object.values(this.#writers)) writer.heartbeat(applied);
   }
 
   /** Ends all channels; resolves when no snapshot is on its way any more. */

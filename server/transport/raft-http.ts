@@ -5,6 +5,7 @@ import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { isMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { headerOf, incompatibility, parseHexId, senderUrls } from "./network-identity.ts";
+import { TWIN_STATUS } from "./peer-data.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
@@ -105,9 +106,12 @@ export class RaftHttp {
       sendError(exchange, 412, reason);
       return false;
     }
-    const difference = data.differenceIn(headers);
-    if (difference) sendError(exchange, 412, "it has other data");
+    const difference = from !== undefined && data.isTwin(from, headers) ? "their-twin" : data.differenceIn(headers);
+    if (difference === "their-twin")
+      sendError(exchange, TWIN_STATUS, "another process answers at the sender's peer URLs");
+    else if (difference) sendError(exchange, 412, "it has other data");
     if (from === undefined) return !difference;
+    data.recall(from, headers);
     if (difference) handlers.onOtherData(from, difference);
     else if (handlers.isKnown(from)) data.learn(from, headers);
     return !difference;

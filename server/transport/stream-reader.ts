@@ -8,7 +8,7 @@ import type { DialGate } from "./dial-gate.ts";
 import { MessageDecoder, MsgAppDecoder } from "./message-codec.ts";
 import { headerOf, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { readAnswer, type PeerClient } from "./peer-client.ts";
-import type { PeerData } from "./peer-data.ts";
+import { TWIN_STATUS, type PeerData } from "./peer-data.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { StreamKind } from "./stream-writer.ts";
 import type { UrlPicker } from "./url-picker.ts";
@@ -126,6 +126,7 @@ export class StreamReader {
     response.on("error", () => undefined);
     const { data, peerId, onOtherData } = this.#options;
     const difference = data.differenceIn(response.headers);
+    data.recall(peerId, response.headers);
     if (response.statusCode !== 200) this.#refused(attempt, response).catch(() => undefined);
     else if (difference) {
       onOtherData(difference);
@@ -143,7 +144,7 @@ export class StreamReader {
     if (headerOf(response.headers, "x-etcd-cluster-id") === hexId(identity.clusterId)) {
       // Whether that is so, others have to say, too.
       if (response.statusCode === 410) onRemoved();
-      const difference = data.differenceIn(response.headers);
+      const difference = response.statusCode === TWIN_STATUS ? "our-twin" : data.differenceIn(response.headers);
       if (difference) onOtherData(difference);
     }
     const status = `HTTP status ${String(response.statusCode)}`;
@@ -156,10 +157,12 @@ export class StreamReader {
   }
 
   #listen(attempt: Attempt, response: IncomingMessage): void {
-    const { kind, identity, peerId, clock, status, gate, onMessages } = this.#options;
+    const { kind, identity, data, peerId, clock, status, gate, onMessages } = this.#options;
     const end = status.streamUp();
     gate.streamBegan();
+    const stopHearing = kind === "message" ? data.hear(peerId, response.headers) : undefined;
     attempt.end = (reason) => {
+      stopHearing?.();
       gate.streamEnded();
       end(reason);
     };

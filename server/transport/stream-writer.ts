@@ -1,12 +1,13 @@
 import type { ServerResponse } from "node:http";
 import { must } from "../base/assert.ts";
 import { concatBytes } from "../base/bytes.ts";
+import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { cutConnection } from "./cut-connection.ts";
 import {
   encodeMessageFrame,
-  MESSAGE_LINK_HEARTBEAT,
+  encodeLinkHeartbeat,
   MSGAPP_LINK_HEARTBEAT,
   MsgAppEncoder,
   type EncodedEntries,
@@ -117,11 +118,11 @@ export class StreamWriter {
   }
 
   /** Tells the peer that this end lives; to be called each LINK_HEARTBEAT_MS. */
-  heartbeat(): void {
+  heartbeat(applied: Index): void {
     // Bytes under way are a sign of life as well.
     if (!this.#connection || this.#connection.response.writableLength > 0) return;
     const { response, onTaken } = this.#connection;
-    response.write(this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : MESSAGE_LINK_HEARTBEAT, onTaken);
+    response.write(this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied), onTaken);
     this.#noteBusy(response);
   }
 

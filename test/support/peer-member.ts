@@ -79,6 +79,10 @@ export class RecordingHandlers implements PeerHandlers {
     this.wasRemoved = true;
   }
   onJoinedAgain(): void {}
+  appliedToRemember(): number {
+    return 0;
+  }
+  onRemembered(): void {}
   onHangUp(): void {}
   isLed(): boolean {
     return false;

@@ -19,6 +19,8 @@ export class RawNodeGroup {
   readonly cutOff = new Set<NodeId>();
   /** Called for a member before it hears that entries are applied. */
   beforeApplied: (id: NodeId) => void = () => undefined;
+  /** What is true of a message that its receiver does not get. */
+  isDropped: (message: Message) => boolean = () => false;
   /** Every message that was sent. */
   readonly sent: Message[] = [];
   #messages: Message[] = [];
@@ -57,7 +59,8 @@ export class RawNodeGroup {
       const messages = this.#messages;
       this.#messages = [];
       for (const message of messages) {
-        if (!this.cutOff.has(message.from) && !this.cutOff.has(message.to)) this.nodes.get(message.to)?.step(message);
+        if (!this.cutOff.has(message.from) && !this.cutOff.has(message.to) && !this.isDropped(message))
+          this.nodes.get(message.to)?.step(message);
         isBusy = true;
       }
     }

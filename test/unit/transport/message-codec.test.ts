@@ -9,7 +9,7 @@ import {
   EncodedEntries,
   encodeMessageFrame,
   MAX_FRAME_BYTES,
-  MESSAGE_LINK_HEARTBEAT,
+  encodeLinkHeartbeat,
   MessageDecoder,
   MSGAPP_LINK_HEARTBEAT,
   MsgAppDecoder,
@@ -37,9 +37,9 @@ test.each(recorded)("etcd's frame in %s is read and written back byte for byte",
 });
 
 test("link heartbeats are etcd's and are passed over", () => {
-  expect(MESSAGE_LINK_HEARTBEAT).toEqual(goldenHex("peer/message-linkheartbeat.hex"));
+  expect(encodeLinkHeartbeat(0)).toEqual(goldenHex("peer/message-linkheartbeat.hex"));
   expect(MSGAPP_LINK_HEARTBEAT).toEqual(goldenHex("peer/msgappv2-linkheartbeat.hex"));
-  expect(new MessageDecoder().push(MESSAGE_LINK_HEARTBEAT)).toEqual([]);
+  expect(new MessageDecoder().push(encodeLinkHeartbeat(0))).toEqual([]);
   expect(new MsgAppDecoder({ local: n2, remote: n1 }).push(MSGAPP_LINK_HEARTBEAT)).toEqual([]);
 });
 
@@ -141,7 +141,7 @@ test("any stream of messages cut into any chunks arrives whole", () => {
   fc.assert(
     fc.property(few, fc.infiniteStream(fc.integer({ min: 1, max: 300 })), (messages, cuts) => {
       const decoder = new MessageDecoder();
-      const frames = messages.flatMap((message) => [encodeMessageFrame(message), MESSAGE_LINK_HEARTBEAT]);
+      const frames = messages.flatMap((message) => [encodeMessageFrame(message), encodeLinkHeartbeat(0)]);
       const sent = messages.filter(({ type, to, from }) => type !== MessageType.Heartbeat || to !== 0n || from !== 0n);
       expect(inChunks(concatBytes(frames), cuts).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
     }),

@@ -6,7 +6,7 @@ import { PeerData, type PeerDataOptions } from "../../../server/transport/peer-d
 const ONE = 1n;
 const TWO = 2n;
 
-interface Side extends Partial<Omit<PeerDataOptions, "isLed" | "logs" | "onJoinedAgain">> {
+interface Side extends Partial<Omit<PeerDataOptions, "isLed" | "logs" | "onJoinedAgain" | "onRemembered">> {
   /** Whom it knows with which log. */
   readonly knows?: readonly (readonly [NodeId, string])[];
   readonly isLed?: boolean;
@@ -16,6 +16,7 @@ interface Side extends Partial<Omit<PeerDataOptions, "isLed" | "logs" | "onJoine
 function member(selfId: NodeId, { knows = [], isLed = false, ...side }: Side = {}) {
   const logs = new Map(knows);
   const joinedAgain: NodeId[] = [];
+  const remembered: number[] = [];
   const data = new PeerData({
     selfId,
     dataOrigin: "empty",
@@ -23,12 +24,15 @@ function member(selfId: NodeId, { knows = [], isLed = false, ...side }: Side = {
     ...side,
     isLed: () => isLed,
     onJoinedAgain: (id) => void joinedAgain.push(id),
+    onRemembered: (_, applied) => void remembered.push(applied),
     logs: {
+      appliedBy: () => 7,
+      learnApplied: () => undefined,
       of: (id) => logs.get(id),
       learn: (id, log) => void logs.set(id, log),
     },
   });
-  return { data, logs, joinedAgain };
+  return { data, logs, joinedAgain, remembered };
 }
 
 /** As they arrive: Node writes names in small letters. */
@@ -89,3 +93,23 @@ test.each(["", " ", "2", "x a", "2 ", "2 x", "2 a b", "22222222222222222 a", "2 
     expect([data.differenceIn(headers), logs.get(TWO)]).toEqual([undefined, "dead"]);
   },
 );
+
+test.each([
+  ["of its log", "a2", [7]],
+  ["not of a log that it had before", "dead", []],
+])("a member is told what a peer remembers %s", (_, log, told) => {
+  const { data, remembered } = member(TWO);
+  data.recall(ONE, sent(member(ONE, { knows: [[TWO, log]] }).data.headersFor(TWO)));
+  expect(remembered).toEqual(told);
+});
+
+test("a second process is a twin only while the first is heard", () => {
+  const { data } = member(ONE);
+  const [first = {}, second = {}] = ["x", "y"].map((incarnation) =>
+    sent(member(TWO, { incarnation }).data.headersFor(ONE)),
+  );
+  const stop = data.hear(TWO, first);
+  expect([data.isTwin(TWO, first), data.isTwin(TWO, second)]).toEqual([false, true]);
+  stop();
+  expect(data.isTwin(TWO, second)).toBe(false);
+});

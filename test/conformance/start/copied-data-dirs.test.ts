@@ -1,0 +1,65 @@
+import { cpSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+async function created(size: number): Promise<Cluster> {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size });
+  onTestFinished(() => cluster.destroy());
+  return cluster;
+}
+
+/** As a snapshot of its volume does. */
+async function copy(member: ClusterMember, to: string): Promise<void> {
+  member.signal("SIGSTOP");
+  await expect.poll(() => readFileSync(`/proc/${String(member.pid)}/status`, "utf8")).toContain("(stopped)");
+  cpSync(member.dataDir, to, { recursive: true });
+  member.signal("SIGCONT");
+}
+
+function leastRememberedBy({ dataDir }: ClusterMember): number {
+  const { applied } = JSON.parse(readFileSync(join(dataDir, "member/peers.json"), "utf8")) as {
+    applied: Record<string, number>;
+  };
+  return Object.values(applied).reduce((a, b) => Math.min(a, b));
+}
+
+test("a member on an older copy of its data dir does not help to outvote what it acknowledged", async () => {
+  const cluster = await created(3);
+  await cluster.start();
+  const [holder, copied, late] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const backup = join(cluster.folder, "backup");
+  await copy(copied, backup);
+  await expect.poll(() => holder.client.put("since the copy", "")).toBeDefined();
+  const { raftIndex } = await holder.client.status();
+  await expect.poll(() => leastRememberedBy(late)).toBeGreaterThanOrEqual(raftIndex);
+  await late.stop();
+  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
+  await Promise.all([holder.kill(), copied.kill()]);
+
+  rmSync(copied.dataDir, { recursive: true });
+  cpSync(backup, copied.dataDir, { recursive: true });
+  for (const member of [copied, late]) member.start();
+  await copied.logged("data dir is an older copy");
+  await expect(late.ready(3000)).rejects.toThrow("not within");
+  await cluster.start();
+  await copied.logged("votes as any other again");
+  for (const { client } of cluster.members)
+    expect((await client.range({ key: Buffer.from("acknowledged") }, 10_000)).count).toBe(1n);
+});
+
+test("a copy that runs beside the original is not heard", async () => {
+  const cluster = await created(2);
+  await cluster.start();
+  const leader = await cluster.leader();
+  const original = cluster.members.find((member) => member !== leader)!;
+  const twin = (await created(1)).member(0);
+  await copy(original, twin.dataDir);
+  twin.start();
+  await twin.logged("its data dir is a copy");
+  await leader.logged("somebody runs a copy");
+  await expect.poll(() => leader.client.put("with the original", "")).toBeDefined();
+  original.signal("SIGSTOP");
+  await expect(leader.client.put("with the copy", "", 1000)).rejects.toThrow();
+});

@@ -1,0 +1,67 @@
+import { expect, test } from "vitest";
+import type { NodeId } from "../../../server/base/ids.ts";
+import { RollbackGuard } from "../../../server/consensus/rollback-guard.ts";
+import { silentLogger } from "../../support/peer-member.ts";
+import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
+
+const WITNESS = 9n;
+
+/** Voters of which 1 alone has a write, and of which some are told that they had more. */
+function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVote = true) {
+  const group = new RawNodeGroup({ voters }, { preVote });
+  const removed = new Set<NodeId>();
+  const guards = new Map<NodeId, RollbackGuard>();
+  const run = (without: readonly NodeId[]): readonly NodeId[] => {
+    group.cutOff.clear();
+    for (const id of without) group.cutOff.add(id);
+    for (let tick = 0; tick < 300; tick++) {
+      for (const guard of guards.values()) guard.look();
+      for (const id of voters) if (guards.get(id)?.mayCampaign ?? true) group.tick(id, 1);
+      group.settle();
+    }
+    return voters.filter((id) => group.node(id).basicStatus().role === "leader");
+  };
+  if (voters.length > 1) {
+    group.elect(1n).propose([bytes("acknowledged")]);
+    run(voters);
+  }
+  const members = { isRemoved: (id: NodeId) => removed.has(id) };
+  for (const id of copies) {
+    const guard = new RollbackGuard({
+      members,
+      raft: group.node(id),
+      log: group.storages.get(id)!,
+      logger: silentLogger,
+    });
+    guard.onRemembered(WITNESS, 100);
+    guards.set(id, guard);
+  }
+  group.isDropped = (message) => guards.get(message.to)?.refuses(message) ?? false;
+  return { group, guards, removed, run };
+}
+
+test.each([
+  ["one of three", [1n, 2n, 3n], [2n], true],
+  ["one of three, without pre-vote", [1n, 2n, 3n], [2n], false],
+  ["all three", [1n, 2n, 3n], [1n, 2n, 3n], true],
+  ["one of two", [1n, 2n], [2n], true],
+  ["two of five", [1n, 2n, 3n, 4n, 5n], [2n, 3n], true],
+])(
+  "older copies elect nobody without the newest log, and count again once they have it: %s",
+  (_, voters, copies, preVote) => {
+    const { group, guards, run } = rolledBack(voters, copies, preVote);
+    expect(run([1n])).toEqual([]);
+    expect(guards.get(2n)?.appliedToRemember).toBe(0);
+    expect(run([])).toEqual([1n]);
+    for (const id of voters) expect(group.applied.get(id)).toEqual(["acknowledged"]);
+    expect(guards.get(2n)?.appliedToRemember).toBe(4);
+    expect(run([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
+  },
+);
+
+test("a copy of a lone voter does not lead before those who know better are removed", () => {
+  const { removed, run } = rolledBack([1n], [1n]);
+  expect(run([])).toEqual([]);
+  removed.add(WITNESS);
+  expect(run([])).toEqual([1n]);
+});
