@@ -122,7 +122,7 @@ export class PeerClient {
     request.once("socket", (socket) => {
       isThere = !socket.connecting;
       isAnswered = request.reusedSocket;
-      socket.once("connect", () => (isThere = true));
+      if (socket.connecting) socket.once("connect", () => (isThere = true));
     });
     request.once("response", () => (isAnswered = true));
     request.once("error", ({ code }: NodeJS.ErrnoException) => {

@@ -1,5 +1,5 @@
 import { request } from "node:http";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { DomainError, type Fault } from "../../../server/base/domain-error.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
@@ -381,4 +381,13 @@ test("what is no outcome is a bug, and ends the request alone", async () => {
   expect((await ask(two, "POST", "/members/promote/1")).status).toBe(500);
   expect(two.bugs).toEqual([bug]);
   expect((await ask(two, "GET", "/version")).status).toBe(200);
+});
+
+test("calls over a kept connection leave no listeners on it", async () => {
+  const warned = vi.spyOn(process, "emitWarning");
+  onTestFinished(() => warned.mockRestore());
+  const two = await TestMember.start(N2);
+  const calls = callsTo();
+  for (let call = 0; call < 30; call++) await calls.version([two.url], CALL_MS);
+  expect(warned).not.toHaveBeenCalled();
 });
