@@ -14,17 +14,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { cacheFolder } from "./cache-folder.ts";
-import { etcdBinaries, etcdSource, etcdWithV2 } from "./etcd-binaries.ts";
+import { etcd37, etcdBinaries, etcdSource, etcdWithV2 } from "./etcd-binaries.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { parseSkipList, skipRegex, type Skipped } from "./skip-list.ts";
 import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 
 /**
- * `npm run conformance`: etcd's own black-box suites (3.6.16) against dist/bin/etcd. The cases that have to pass are
+ * `npm run conformance`: etcd's own black-box suites (3.6.16, and `common` of 3.7.4) against dist/bin/etcd. The cases that have to pass are
  * listed in test/conformance/etcd-SUITE.txt; one that fails or is missing from the run fails it. What only etcd's own
  * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason.
  */
-const SUITES = ["common", "e2e"] as const;
+const SUITES = ["common", "e2e", "common-3.7"] as const;
 type Suite = (typeof SUITES)[number];
 
 const { values: options } = parseArgs({
@@ -39,7 +39,7 @@ const { values: options } = parseArgs({
 const chosen = SUITES.find((name) => name === options.suite);
 
 if (options.help) {
-  console.log(`npm run conformance [-- --suite common|e2e] [--run REGEX] [--bin FOLDER] [--record]
+  console.log(`npm run conformance [-- --suite common|e2e|common-3.7] [--run REGEX] [--bin FOLDER] [--record]
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then
@@ -65,7 +65,13 @@ function run(suite: Suite): number {
   const skip = skipRegex(skipped);
   const { status } = spawnSync(join(repositoryRoot, "tools/run-etcd-suite.sh"), [folder, options.run], {
     stdio: "inherit",
-    env: { ...process.env, SUITE: suite, WORK: work, LOG: log, ...(skip !== undefined && { SKIP: skip }) },
+    env: {
+      ...process.env,
+      ...(suite === "common-3.7" ? { SUITE: "common", VERSION: "v3.7.4" } : { SUITE: suite }),
+      WORK: work,
+      LOG: log,
+      ...(skip !== undefined && { SKIP: skip }),
+    },
   });
   rmSync(folder, { recursive: true });
   // The log would be an earlier run's.
@@ -84,8 +90,14 @@ function binFolder(suite: Suite): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-suite-"));
   const reference = etcdBinaries();
   const own = existsSync(join(options.bin, "etcdutl")) ? options.bin : reference;
-  symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
-  symlinkSync(join(reference, "etcdctl"), join(folder, "etcdctl"));
+  if (suite === "common-3.7") {
+    const script = `#!/bin/sh\nexec "${join(options.bin, "etcd")}" --compatibility=3.7 "$@"\n`;
+    writeFileSync(join(folder, "etcd"), script, { mode: 0o755 });
+    symlinkSync(etcd37("etcdctl"), join(folder, "etcdctl"));
+  } else {
+    symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
+    symlinkSync(join(reference, "etcdctl"), join(folder, "etcdctl"));
+  }
   symlinkSync(join(own, "etcdutl"), join(folder, "etcdutl"));
   if (suite === "e2e") symlinkSync(etcdWithV2(), join(folder, "etcd-last-release"));
   return folder;

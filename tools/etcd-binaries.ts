@@ -40,6 +40,20 @@ export function etcdWithV2(): string {
   return join(goBinaries([WITH_V2]), "etcd-3.5");
 }
 
+const ETCD_3_7: GoModule = {
+  name: "etcd-3.7",
+  require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@v3.7.4`),
+  builds: [
+    { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3", seconds: 50 },
+    { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
+  ],
+};
+
+/** A program of etcd 3.7. */
+export function etcd37(name: "etcd" | "etcdctl"): string {
+  return join(goBinaries([ETCD_3_7]), `${name}-3.7`);
+}
+
 /** The folder with the sources of etcd's root module, where its sample of a configuration file is. */
 export function etcdSource(): string {
   return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);
@@ -48,4 +62,5 @@ export function etcdSource(): string {
 if (process.argv[1] === import.meta.filename) {
   console.log(etcdBinaries());
   etcdWithV2();
+  etcd37("etcd");
 }

@@ -12,6 +12,7 @@ await runSteps([
   { name: "restarts behind proxies", command: ["node", "test/integration/restart-loop.ts"] },
   { name: "event loop", command: ["node", "test/integration/event-loop.ts"] },
   { name: "etcd's suite e2e", command: ["node", "tools/conformance.ts", "--suite", "e2e"] },
+  { name: "etcd 3.7's suite common", command: ["node", "tools/conformance.ts", "--suite", "common-3.7"] },
   { name: "clients of other languages", command: ["node", "test/conformance/clients/run.ts"] },
   { name: "etcd's alerts and dashboards", command: ["node", "test/integration/mixin.ts"] },
   { name: "malformed input", command: ["node", "test/integration/fuzz.ts"] },

@@ -1,4 +1,5 @@
 import { isReadOnly } from "../apply/txn.ts";
+import type { Compatibility } from "../base/compatibility.ts";
 import type { Node } from "../node/node.ts";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -60,7 +61,8 @@ export const answerGates = {
   "/etcdserverpb.Maintenance/Downgrade": "linearizable",
   "/etcdserverpb.Auth/AuthEnable": "log",
   "/etcdserverpb.Auth/AuthDisable": "log",
-  "/etcdserverpb.Auth/AuthStatus": "log",
+  "/etcdserverpb.Auth/AuthStatus": ({ authStatusNeedsRoot }: Compatibility): Gate =>
+    authStatusNeedsRoot ? "log" : "linearizable",
   // The password is looked at here; what comes of it goes through the log.
   "/etcdserverpb.Auth/Authenticate": "linearizable",
   "/etcdserverpb.Auth/UserAdd": "log",

@@ -1,13 +1,16 @@
 import { randomInt } from "node:crypto";
+import { create } from "@bufbuild/protobuf";
 import { tokenPrefix } from "../auth/simple-tokens.ts";
 import type { Node } from "../node/node.ts";
 import type { PasswordHasher } from "../ports/password-hasher.ts";
-import type { Auth } from "../proto/gen/rpc_pb.js";
+import { AuthStatusResponseSchema, type Auth, type AuthStatusResponse } from "../proto/gen/rpc_pb.js";
 import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Command } from "../replica/command.ts";
 import type { CallContext, Implementation } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import type { Access } from "./access.ts";
+import { answerGates, passGate } from "./answer-gates.ts";
+import { headerOf } from "./header.ts";
 import { login } from "./login.ts";
 import { refuseOnLearner } from "./refusals.ts";
 import { write } from "./write.ts";
@@ -30,7 +33,8 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
   return {
     authEnable: (authEnable, call) => through(call, { authEnable }),
     authDisable: (authDisable, call) => through(call, { authDisable }),
-    authStatus: (authStatus, call) => through(call, { authStatus }),
+    authStatus: (authStatus, call) =>
+      node.machine.compatibility.authStatusNeedsRoot ? through(call, { authStatus }) : openStatus(node, access, call),
     authenticate(request, call) {
       refuseOnLearner(node);
       return login({ node, access, hasher, newPrefix: () => tokenPrefix(randomInt) }, request, call);
@@ -68,4 +72,13 @@ async function hashed(hasher: PasswordHasher, password: string): Promise<string>
     throw new RpcError(Code.UNKNOWN, `bcrypt: password length exceeds ${String(MAX_PASSWORD_BYTES)} bytes`);
   }
   return Buffer.from(await hasher.hash(password)).toString("base64");
+}
+
+/** The status for everybody but a caller with a bad token. It is read, so that strangers cannot fill the log. */
+async function openStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
+  refuseOnLearner(node);
+  await passGate(node, answerGates["/etcdserverpb.Auth/AuthStatus"](node.machine.compatibility));
+  await access.caller(call);
+  const { isEnabled: enabled, revision } = node.machine.auth;
+  return create(AuthStatusResponseSchema, { header: headerOf(node), enabled, authRevision: BigInt(revision) });
 }

@@ -38,8 +38,10 @@ export function kvService(
     range(request, call) {
       refuseOnLearner(node, request.serializable);
       checkRange(request);
-      const passing = passGate(node, answerGates["/etcdserverpb.KV/Range"](request));
-      return passing ? passing.then(() => rangeFor(request, call)) : rangeFor(request, call);
+      return timed(node, "Range", () => {
+        const passing = passGate(node, answerGates["/etcdserverpb.KV/Range"](request));
+        return passing ? passing.then(() => rangeFor(request, call)) : rangeFor(request, call);
+      });
     },
     rangeStream: (call) => rangeStream(node, access, call),
     put(request, call) {
@@ -56,7 +58,7 @@ export function kvService(
       refuseOnLearner(node);
       const check = node.read(checkTxn(request, limits.maxTxnOps), call);
       if (check) await check;
-      if (isReadOnly(request)) return readTxn(node, access, call, request);
+      if (isReadOnly(request)) return timed(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
       return write<TxnResponse>(node, access, call, { txn: request });
     },
     async compact(request, call) {
@@ -72,11 +74,26 @@ export function kvService(
 /** Reads, and observes how long that took. */
 function range(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   const startMs = node.clock.monotonicMs();
-  const observe = (isAnswered: boolean): void => {
-    node.tallies.apply.onRange(isAnswered, node.clock.monotonicMs() - startMs);
-  };
+  return observing(
+    () => rangeNow(node, request, call),
+    (isAnswered) => {
+      node.tallies.apply.onRange(isAnswered, node.clock.monotonicMs() - startMs);
+    },
+  );
+}
+
+/** Observes how long a whole read takes, with the wait at its gate, if a metric shows that. */
+function timed<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
+  if (!node.machine.compatibility.hasLatencyMetrics) return read();
+  const startMs = node.clock.monotonicMs();
+  return observing(read, (isAnswered) => {
+    node.tallies.requests.observe(type, isAnswered, node.clock.monotonicMs() - startMs);
+  });
+}
+
+function observing<T>(read: () => T | Promise<T>, observe: (isAnswered: boolean) => void): T | Promise<T> {
   try {
-    const answer = rangeNow(node, request, call);
+    const answer = read();
     if (answer instanceof Promise) return observed(answer, observe);
     observe(true);
     return answer;

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
-import { ETCD_VERSION } from "../base/versions.ts";
 import { DEFAULT_QUOTA_BYTES } from "../node/node-options.ts";
 import type { Node } from "../node/node.ts";
 import {
@@ -106,16 +105,15 @@ async function alarm(node: Node, access: Access, request: AlarmRequest, call: Ca
 
 function status(node: Node): StatusResponse {
   const { machine, raftStatus, config } = node;
-  const { alarms, sizes, membership } = machine;
+  const { alarms, sizes, membership, compatibility } = machine;
   const errors = raftStatus.leader === 0n ? ["etcdserver: no leader"] : [];
   for (const { memberID, alarm: type } of alarms.list(AlarmType.NONE)) {
-    // The text of Go's gogo printer, with its space at the end.
-    errors.push(`memberID:${String(memberID)} alarm:${alarmName(type)} `);
+    errors.push(`memberID:${String(memberID)} alarm:${alarmName(type)}${compatibility.alarmSuffix}`);
   }
   for (const index of machine.failedEntries.list) errors.push(`kvorum: entry ${String(index)} could not be applied`);
   return create(StatusResponseSchema, {
     header: headerOf(node),
-    version: ETCD_VERSION,
+    version: compatibility.version,
     dbSize: BigInt(sizes.dbSize),
     dbSizeInUse: BigInt(sizes.dbSizeInUse),
     leader: raftStatus.leader,

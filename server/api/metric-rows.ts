@@ -1,5 +1,5 @@
 import type { Distribution } from "../base/distribution.ts";
-import type { LabelledValue, Metrics } from "../ports/metrics.ts";
+import type { LabelledDistribution, LabelledValue, Metrics } from "../ports/metrics.ts";
 
 /** A metric in one line: its name, its help, and where its value comes from when it is scraped. */
 export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabelledValue[]];
@@ -21,4 +21,12 @@ export function registerRows(
   for (const [name, help, read] of gauges) metrics.gaugeOf(name, help, read);
   for (const [name, help, distribution] of histograms)
     metrics.histogramOf(name, help, () => [{ labels: {}, distribution }]);
+}
+
+/** A series is there from its first observation on. */
+export function seriesOf(
+  labels: LabelledDistribution["labels"],
+  distribution: LabelledDistribution["distribution"],
+): readonly LabelledDistribution[] {
+  return distribution.count > 0 ? [{ labels, distribution }] : [];
 }

@@ -1,10 +1,10 @@
 import { hexId } from "../base/ids.ts";
 import type { Node } from "../node/node.ts";
-import type { LabelledDistribution, Metrics } from "../ports/metrics.ts";
+import type { Metrics } from "../ports/metrics.ts";
 import { AlarmType } from "../proto/gen/rpc_pb.js";
 import { faultStatus } from "../rpc/fault-status.ts";
 import { alarmName } from "./alarm-name.ts";
-import { registerRows, type MetricRow } from "./metric-rows.ts";
+import { registerRows, seriesOf, type MetricRow } from "./metric-rows.ts";
 
 /** Who leads, what is proposed, committed and applied, and how long that takes. */
 export function observeConsensus(node: Node, metrics: Metrics): void {
@@ -107,14 +107,6 @@ function gauges(node: Node): readonly MetricRow[] {
     ],
     ["etcd_debugging_server_alarms", "Alarms for every member in cluster.", () => alarms(node)],
   ];
-}
-
-/** A series is there from its first observation on. */
-function seriesOf(
-  labels: LabelledDistribution["labels"],
-  distribution: LabelledDistribution["distribution"],
-): readonly LabelledDistribution[] {
-  return distribution.count > 0 ? [{ labels, distribution }] : [];
 }
 
 function alarms({ machine }: Node) {

@@ -1,5 +1,5 @@
 import { hexId } from "../base/ids.ts";
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Node } from "../node/node.ts";
 import type { Metrics } from "../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
@@ -18,7 +18,7 @@ export function observeIdentity(node: Node, metrics: Metrics, { runtime, feature
       [
         "etcd_server_version",
         "Which version is running. 1 for 'server_version' label with current version.",
-        one({ server_version: ETCD_VERSION }),
+        one({ server_version: node.machine.compatibility.version }),
       ],
       [
         "etcd_server_go_version",

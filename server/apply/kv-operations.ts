@@ -29,8 +29,8 @@ export interface KvContext {
 
 /** Refuses a put within a txn that cannot be done, before anything is written. */
 export function checkPut(view: RangeView, context: KvContext, request: PutRequest): void {
-  checkPrevious(view, request);
-  checkLease(context, request);
+  if (view.compatibility.txnPutMisses === "key") checkPrevious(view, request);
+  checkSinglePut(view, context, request);
 }
 
 /** The same for a put of its own: etcd looks for the lease first then, so that is what is told if both are missing. */

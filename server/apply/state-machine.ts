@@ -1,3 +1,4 @@
+import { DEFAULT_COMPATIBILITY, type Compatibility } from "../base/compatibility.ts";
 import { assert } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Index, NodeId, Term } from "../base/ids.ts";
@@ -42,6 +43,7 @@ export interface StateMachineOptions {
   readonly minLeaseTtlSeconds: number;
   readonly valueCacheBytes: number;
   readonly persistLeaseCheckpoints: boolean;
+  readonly compatibility?: Compatibility | undefined;
   /** Counts on when another machine takes the place of this one. */
   readonly tallies?: MvccTallies | undefined;
 }
@@ -77,6 +79,7 @@ export class StateMachine {
   readonly auth: AuthStore;
   readonly failedEntries = new FailedEntries(this.buffer);
   readonly memberId: NodeId;
+  readonly compatibility: Compatibility;
   readonly #quota: Quota;
   readonly #apply: Apply;
   #position: EntryPosition = { index: 0, term: 0 };
@@ -91,10 +94,11 @@ export class StateMachine {
       minTtlSeconds: options.minLeaseTtlSeconds,
       persistCheckpoints: options.persistLeaseCheckpoints,
     });
-    const { valueCacheBytes: cacheBytes, tallies } = options;
-    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, tallies });
+    const { valueCacheBytes: cacheBytes, tallies, compatibility = DEFAULT_COMPATIBILITY } = options;
+    this.compatibility = compatibility;
+    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, tallies, compatibility });
     this.membership = new Membership(buffer, options.maxLearners);
-    this.storageVersion = new StorageVersion(buffer, () => this.term);
+    this.storageVersion = new StorageVersion(buffer, () => this.term, compatibility.release);
     this.alarms = new Alarms(buffer);
     this.auth = new AuthStore(buffer);
     this.#quota = new Quota(sizes, options.quotaBytes);

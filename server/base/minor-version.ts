@@ -44,9 +44,10 @@ export function storageVersionRow(version: MinorVersion): string | undefined {
 export function updateRefusal(
   current: MinorVersion,
   target: MinorVersion,
+  own: MinorVersion,
   neededByLog: () => MinorVersion | undefined,
 ): string | undefined {
-  const unknownStep = migrationRefusal(current, target);
+  const unknownStep = migrationRefusal(current, target, own);
   if (unknownStep !== undefined) return `cannot create migration plan: ${unknownStep}`;
   const needed = isBefore(target, current) ? neededByLog() : undefined;
   if (needed === undefined || !isBefore(target, needed)) return undefined;
@@ -58,16 +59,16 @@ export function updateRefusal(
 
 /**
  * Why a store cannot go from one version to the other, in etcd's words; undefined if it can. Each step has to be known by the
- * higher of its two versions, and etcd 3.6 knows one, that from 3.5 to 3.6 and back (etcd storage/schema: newPlan).
+ * higher of its two versions, and a release knows those from 3.5 up to its `own` (etcd storage/schema: newPlan).
  */
-export function migrationRefusal(current: MinorVersion, target: MinorVersion): string | undefined {
+export function migrationRefusal(current: MinorVersion, target: MinorVersion, own: MinorVersion): string | undefined {
   const { major } = current;
   if (major !== target.major) return "changing major storage version is not supported";
   const isUpgrade = isBefore(current, target);
   const lowest = isUpgrade ? current.minor : target.minor;
   const steps = Array.from({ length: Math.abs(target.minor - current.minor) }, (_, step) => lowest + step + 1);
   const unknown = (isUpgrade ? steps : steps.toReversed()).find(
-    (minor) => major !== STORAGE_VERSION_SINCE.major || minor !== STORAGE_VERSION_SINCE.minor,
+    (minor) => major !== STORAGE_VERSION_SINCE.major || minor < STORAGE_VERSION_SINCE.minor || minor > own.minor,
   );
   return unknown === undefined ? undefined : `version "${storedText({ major, minor: unknown })}" is not supported`;
 }

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
 import { helpText, USAGE } from "../config/help.ts";
 import { loadConfig } from "../config/load-config.ts";
@@ -20,7 +20,7 @@ export async function etcdMain(args: readonly string[]): Promise<void> {
     case "version":
       // etcd's four lines; tools read the first.
       process.stdout.write(
-        `etcd Version: ${ETCD_VERSION}\nGit SHA: kvorum-${KVORUM_VERSION}\nGo Version: none (Node.js ${process.version})\n` +
+        `etcd Version: ${loaded.version}\nGit SHA: kvorum-${KVORUM_VERSION}\nGo Version: none (Node.js ${process.version})\n` +
           `Go OS/Arch: ${process.platform}/${process.arch === "x64" ? "amd64" : process.arch}\n`,
       );
       return;

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import { nodeDisk } from "../host/node-disk.ts";
 import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { snapshotStatus } from "../snapshot/snapshot-file.ts";
@@ -51,9 +52,9 @@ function addVersionCommand(program: Command): void {
   subcommand(program, "version")
     .description("print the versions of this tool")
     .action(() => {
-      const [major, minor] = ETCD_VERSION.split(".");
+      const [major, minor] = DEFAULT_COMPATIBILITY.version.split(".");
       process.stdout.write(
-        `etcdutl version: ${ETCD_VERSION}\nAPI version: ${major}.${minor}\nKvorum version: ${KVORUM_VERSION}\n`,
+        `etcdutl version: ${DEFAULT_COMPATIBILITY.version}\nAPI version: ${major}.${minor}\nKvorum version: ${KVORUM_VERSION}\n`,
       );
     });
 }

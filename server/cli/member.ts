@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import { observeBugs } from "../api/observe-bugs.ts";
 import type { Config } from "../config/config.ts";
 import { PermitKey } from "../host/permit-key.ts";
@@ -100,7 +100,7 @@ async function superviseMember(
 ): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
   logger.info("starting a member under the operator", {
-    "etcd-version": ETCD_VERSION,
+    "etcd-version": config.compatibility.version,
     "kvorum-version": KVORUM_VERSION,
     "node-version": process.version,
     "cluster-uid": taker.clusterUid,
@@ -120,13 +120,14 @@ async function superviseMember(
     await logHome.listen();
     await clientPort.listen(clientServer);
     // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
-    const sources = memberHttpSources(() => run.standing, metrics);
+    const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, logHome, peerTls };
     const run = await MemberRun.open({ taker, config, auth, logger, metrics, ...ports, guard, onFatal, onStep });
     clientPort.startHttp(clientHttp);
     logHome.serve(
       memberAnswer({
+        etcdVersion: config.compatibility.version,
         identity: () => identityAnswer(taker, run.standing),
         isSigned: (permit) => key.hasSigned(permit),
         offer: (permit) => run.offer(permit),

@@ -1,3 +1,4 @@
+import { DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
 import {
   isBefore,
@@ -38,7 +39,7 @@ export async function migrateStorageVersion({ dataDir, target, isForced }: Migra
       throw new CommandError(`failed to open wal: ${folder.wal} holds no write-ahead log`);
     }
     const needed = await newestVersionInLog(folder.wal);
-    const refusal = updateRefusal(current, target, () => needed);
+    const refusal = updateRefusal(current, target, DEFAULT_COMPATIBILITY.release, () => needed);
     if (refusal === undefined) {
       await setVersion(store, target);
       toolLog("info", "updated storage version", { "new-storage-version": storedText(target) });

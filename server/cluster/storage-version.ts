@@ -1,4 +1,3 @@
-import { must } from "../base/assert.ts";
 import {
   isBefore,
   migrationRefusal,
@@ -10,7 +9,6 @@ import {
   type MinorVersion,
 } from "../base/minor-version.ts";
 import type { Term } from "../base/ids.ts";
-import { ETCD_CLUSTER_VERSION } from "../base/versions.ts";
 import { META } from "../backend/buckets.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 
@@ -31,10 +29,12 @@ export type StorageVersionStep =
 export class StorageVersion {
   readonly #buffer: WriteBuffer;
   readonly #term: () => Term;
+  readonly #release: MinorVersion;
   #row: string | undefined;
 
   /** `term`: that of the last entry applied. */
-  constructor(buffer: WriteBuffer, term: () => Term) {
+  constructor(buffer: WriteBuffer, term: () => Term, release: MinorVersion) {
+    this.#release = release;
     this.#buffer = buffer;
     this.#term = term;
   }
@@ -57,7 +57,7 @@ export class StorageVersion {
   /** Why a member of this release cannot work with the rows, in etcd's words; undefined if it can. */
   get refusal(): string | undefined {
     const current = this.#current;
-    return current && migrationRefusal(current, must(parseStored(ETCD_CLUSTER_VERSION)));
+    return current && migrationRefusal(current, this.#release, this.#release);
   }
 
   /** Whether the cluster's version is older than that of the rows: then it matters what the log needs. */
@@ -68,7 +68,7 @@ export class StorageVersion {
   }
 
   /**
-   * Brings the row to the cluster's version, by a step that etcd 3.6 knows. `neededByLog` is the newest release that the log
+   * Brings the row to the cluster's version, by a step that its release knows. `neededByLog` is the newest release that the log
    * needs from the last snapshot on.
    */
   follow(clusterVersion: string | undefined, neededByLog: () => MinorVersion | undefined): StorageVersionStep {
@@ -81,7 +81,7 @@ export class StorageVersion {
     }
     const from = storedText(current);
     if (current.major === target.major && current.minor === target.minor) return { kind: "same" };
-    const reason = updateRefusal(current, target, neededByLog);
+    const reason = updateRefusal(current, target, this.#release, neededByLog);
     if (reason !== undefined) return { kind: "refused", from, reason };
     this.#row = storageVersionRow(target);
     if (this.#row === undefined) this.#buffer.delete("meta", META.storageVersion);

@@ -15,6 +15,7 @@ import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 import { parseServerUrls } from "./server-url.ts";
 import type { ServerUrl } from "./server-url.ts";
+import { gatesOfRelease } from "./release-flags.ts";
 import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
 
@@ -54,6 +55,7 @@ function identity(settings: Settings) {
     name,
     dataDir: settings.get("data-dir") || `${name}.etcd`,
     walDir: settings.get("wal-dir") || undefined,
+    compatibility: settings.compatibility,
     unsafeNoFsync: settings.get("unsafe-no-fsync"),
     bootstrapDefragThresholdMegabytes: settings.get("bootstrap-defrag-threshold-megabytes"),
     snapshotCount: settings.get("snapshot-count"),
@@ -122,7 +124,7 @@ function background(settings: Settings, autoCompaction: AutoCompaction) {
     corruptCheckTimeMs: settings.get("corrupt-check-time"),
     compactHashCheckTimeMs: settings.get("compact-hash-check-time"),
     downgradeCheckTimeMs: settings.get("downgrade-check-time"),
-    featureGates: settings.get("feature-gates"),
+    featureGates: gatesOfRelease(settings.get("feature-gates"), settings.compatibility),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Compatibility } from "../base/compatibility.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
 import type { AutoCompaction } from "./auto-compaction.ts";
 import type { Discovery } from "./discovery.ts";
@@ -47,6 +48,7 @@ export interface Config {
   readonly walDir: string | undefined;
   /** Never wait for the disk: a power cut loses what was acknowledged. */
   readonly unsafeNoFsync: boolean;
+  readonly compatibility: Compatibility;
   /** 0: never defragment at the start. */
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly snapshotCount: number;

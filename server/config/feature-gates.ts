@@ -20,6 +20,11 @@ export const FEATURE_GATES = {
     stage: "alpha",
     help: "Raft, the log and the peers get a thread of their own, which no request can hold up. Kvorum's own.",
   },
+  FastLeaseKeepAlive: {
+    default: true,
+    stage: "beta",
+    help: "The leader renews a lease that it knows without waiting for its log to be applied. With --compatibility=3.7 only.",
+  },
   InitialCorruptCheck: {
     default: false,
     stage: "alpha",
@@ -34,6 +39,11 @@ export const FEATURE_GATES = {
     default: false,
     stage: "alpha",
     help: "That knowledge survives a restart. Needs LeaseCheckpoint.",
+  },
+  PriorityRequest: {
+    default: false,
+    stage: "alpha",
+    help: "A member that is behind with applying its log still revokes leases. With --compatibility=3.7 only.",
   },
   SetMemberLocalAddr: {
     default: false,

@@ -1,3 +1,4 @@
+import { compatibilityNamed } from "../base/compatibility.ts";
 import { messageOf } from "../base/message-of.ts";
 import { buildConfig } from "./build-config.ts";
 import { readConfigFile } from "./config-file.ts";
@@ -9,6 +10,7 @@ import { ignoredWarnings } from "./ignored-warnings.ts";
 import { parseArguments } from "./parse-arguments.ts";
 import { refusal } from "./refusal.ts";
 import type { ConfigWarning, Refusal } from "./refusal.ts";
+import { flagsOfRelease } from "./release-flags.ts";
 import { resolveSettings } from "./settings.ts";
 import { settingWarnings } from "./setting-warnings.ts";
 import { invalidityOf } from "./validate-settings.ts";
@@ -28,7 +30,7 @@ export interface ConfigSources {
 export type LoadedConfig =
   | { readonly kind: "run"; readonly config: Config; readonly warnings: readonly ConfigWarning[] }
   | { readonly kind: "help" }
-  | { readonly kind: "version" }
+  | { readonly kind: "version"; readonly version: string }
   | Refusal;
 
 /**
@@ -39,10 +41,18 @@ export type LoadedConfig =
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const parsed = parseArguments(sources.args);
   if (parsed.kind !== "given") return parsed;
-  if (isTrue(parsed.given.get("version"))) return { kind: "version" };
+  if (isTrue(parsed.given.get("version"))) {
+    const { version } = compatibilityNamed(
+      parsed.given.get("compatibility") ?? sources.env[variableOf("compatibility")],
+    );
+    return { kind: "version", version };
+  }
   const path = parsed.given.get("config-file") || sources.env[variableOf("config-file")];
   const source = path ? readFileSettings(path, sources) : addEnvironment(parsed.given, sources.env);
-  return source.kind === "given" ? configFrom(source.given, source.warnings, sources.defaultHost, !path) : source;
+  if (source.kind !== "given") return source;
+  const known = flagsOfRelease(source.given, parsed.given);
+  if (known.kind !== "given") return known;
+  return configFrom(known.given, [...source.warnings, ...known.warnings], sources.defaultHost, !path);
 }
 
 function configFrom(

@@ -1,3 +1,5 @@
+import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
+import { minorText } from "../base/minor-version.ts";
 import type { Option } from "./option.ts";
 
 /** Who this member is, where it keeps its data, where it listens, and its limits. */
@@ -220,5 +222,13 @@ export const MEMBER_OPTIONS = [
     default: "",
     status: "works",
     help: "Features to switch on or off, as Name=true,Other=false.",
+  },
+  {
+    name: "compatibility",
+    kind: "string",
+    default: minorText(DEFAULT_COMPATIBILITY.release),
+    choices: Object.keys(COMPATIBILITIES),
+    status: "works",
+    help: 'The release of etcd to stand in for: 3.6 or 3.7. Once all members run 3.7, the way back is "etcdctl downgrade".',
   },
 ] as const satisfies readonly Option[];

@@ -1,3 +1,4 @@
+import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
 import { ALIASES, deprecationOf } from "./aliases.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
@@ -24,6 +25,10 @@ export class Settings {
   constructor(texts: ReadonlyMap<OptionName, string>, writtenAs: ReadonlyMap<OptionName, string>) {
     this.#texts = texts;
     this.#writtenAs = writtenAs;
+  }
+
+  get compatibility(): Compatibility {
+    return compatibilityNamed(this.get("compatibility"));
   }
 
   /** The option's value. */

@@ -62,7 +62,11 @@ function boundUrls(settings: Settings): string | undefined {
 function advertisedUrls(settings: Settings): string | undefined {
   for (const flag of ["initial-advertise-peer-urls", "advertise-client-urls"] as const) {
     const urls = settings.get(flag);
-    const flaws = urls.map(flawOfAddress).filter((flaw) => flaw !== undefined);
+    const takesSockets = flag === "advertise-client-urls" && settings.compatibility.advertisesSockets;
+    const flaws = urls
+      .filter((url) => "host" in url || !takesSockets)
+      .map(flawOfAddress)
+      .filter((flaw) => flaw !== undefined);
     const list = JSON.stringify(urls.map((url) => url.text).join(","));
     if (flaws.length > 0) return `--${flag} ${list} must be "host:port" (${flaws[0]})`;
   }

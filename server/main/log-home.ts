@@ -6,6 +6,7 @@ import type { SmallAnswer } from "./small-http.ts";
 /** How a member and its peers find each other, and what is known of them; plain values. */
 export interface PeerSettings {
   readonly localPeerUrls: readonly string[];
+  readonly etcdVersion: string;
   readonly electionTimeoutMs: number;
   /** The address to call from; undefined: the system chooses. */
   readonly localAddress: string | undefined;

@@ -1,4 +1,4 @@
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../volume/permit.ts";
 import type { PeerHandler } from "../transport/peer-http.ts";
 import { versionJson } from "../transport/peer-json.ts";
@@ -17,6 +17,7 @@ const PERMIT_PATH = "/kvorum/v1/permit";
 /** What a supervised member answers on its peer port. */
 export interface MemberEndpoints {
   readonly identity: () => IdentityAnswer;
+  readonly etcdVersion: string;
   /** Whether the operator has signed it. */
   readonly isSigned: (permit: SignedPermit) => boolean;
   /** Takes a permit; resolves with the reason if it does not. */
@@ -46,7 +47,7 @@ export function memberAnswer(endpoints: MemberEndpoints): SmallAnswer {
         return jsonText(
           200,
           versionJson({
-            etcdserver: ETCD_VERSION,
+            etcdserver: endpoints.etcdVersion,
             etcdcluster: "not_decided",
             storage: "unknown",
             kvorum: KVORUM_VERSION,

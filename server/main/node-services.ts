@@ -1,5 +1,4 @@
 import { hexId } from "../base/ids.ts";
-import { ETCD_VERSION } from "../base/versions.ts";
 import { checkHealth, runCheck } from "../api/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
 import type { Config } from "../config/config.ts";
@@ -52,7 +51,7 @@ export function callObservers(
 export function nodeHttpSources(node: Node, metrics: ScrapableMetrics): HttpSources {
   return {
     version: () => ({
-      etcdserver: ETCD_VERSION,
+      etcdserver: node.machine.compatibility.version,
       etcdcluster: node.machine.membership.clusterVersion ?? "not_decided",
       storage: node.machine.storageVersion.detected ?? "unknown",
     }),

@@ -1,4 +1,4 @@
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import { observeNode } from "../api/node-metrics.ts";
 import { observeBugs } from "../api/observe-bugs.ts";
 import type { Config } from "../config/config.ts";
@@ -25,7 +25,7 @@ const STOP_GRACE_MS = 7000;
 export async function serve(config: Config, logger: Logger): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
   logger.info("starting an etcd-compatible server", {
-    "etcd-version": ETCD_VERSION,
+    "etcd-version": config.compatibility.version,
     "kvorum-version": KVORUM_VERSION,
     "node-version": process.version,
     name: config.name,

@@ -86,6 +86,7 @@ export async function startMember({
   const settings = {
     localPeerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
     electionTimeoutMs: config.electionTimeoutMs,
+    etcdVersion: config.compatibility.version,
     memberFolder: folder.member,
     localAddress,
     serverName,

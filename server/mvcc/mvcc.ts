@@ -1,3 +1,4 @@
+import type { Compatibility } from "../base/compatibility.ts";
 import { assert } from "../base/assert.ts";
 import { byteString } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
@@ -39,6 +40,7 @@ export interface MvccParts {
   readonly buffer: WriteBuffer;
   readonly sizes: SizeAccounting;
   readonly leases: KeyLeases;
+  readonly compatibility: Compatibility;
   readonly cacheBytes: number;
   readonly tallies?: MvccTallies | undefined;
 }
@@ -51,6 +53,7 @@ export class Mvcc implements RangeView, RecordCache {
   readonly #cache: ValueCache;
   readonly #hashes = new CompactionHashes();
   readonly #tallies: MvccTallies;
+  readonly compatibility: Compatibility;
   readonly index = new TreeIndex();
   #currentRevision: Revision = 1;
   #compactRevision: Revision = -1;
@@ -60,7 +63,8 @@ export class Mvcc implements RangeView, RecordCache {
   #savedRows = 0;
   #savedRevision: Revision = 0;
 
-  constructor({ buffer, sizes, leases, cacheBytes, tallies = new MvccTallies() }: MvccParts) {
+  constructor({ buffer, sizes, leases, cacheBytes, compatibility, tallies = new MvccTallies() }: MvccParts) {
+    this.compatibility = compatibility;
     this.#buffer = buffer;
     this.#sizes = sizes;
     this.#leases = leases;
@@ -158,6 +162,7 @@ export class Mvcc implements RangeView, RecordCache {
       get cleanedRevision() {
         return cleaned();
       },
+      compatibility: this.compatibility,
       noteRange: () => {
         this.noteRange();
       },

@@ -2,7 +2,7 @@ import type { Slices } from "../base/slices.ts";
 import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type RecordCache } from "./fetching.ts";
 import { recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
-import { decodeRecord, withoutValue } from "./record-codec.ts";
+import { decodeRecord } from "./record-codec.ts";
 import { recordsSize, WireAnswer, writeRecords } from "./wire-answer.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
@@ -40,7 +40,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   }
 
   *measure(): Slices<number> {
-    if (this.#frame.isKeysOnly) this.#records = yield* stripped(this.#records);
+    if (this.#frame.strip) this.#records = yield* stripped(this.#records, this.#frame.strip);
     if (this.header) this.#headerBytes = encodeHeader(this.header);
     const headerSize = this.header ? lengthDelimitedSize(this.#headerBytes.length) : 0;
     const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
@@ -61,8 +61,8 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   }
 
   #decoded(): KeyValue[] {
-    const all = this.#records.map(decodeRecord);
-    return this.#frame.isKeysOnly ? all.map((kv) => ({ ...kv, value: EMPTY })) : all;
+    const { strip } = this.#frame;
+    return this.#records.map((record) => decodeRecord(strip ? strip(record) : record));
   }
 }
 
@@ -79,10 +79,13 @@ export function* readRange(view: RangeView, cache: RecordCache, request: RangeRe
   return yield* answerRange(cache, yield* planRange(view, request));
 }
 
-function* stripped(records: readonly Uint8Array[]): Slices<readonly Uint8Array[]> {
+function* stripped(
+  records: readonly Uint8Array[],
+  strip: (record: Uint8Array) => Uint8Array,
+): Slices<readonly Uint8Array[]> {
   const all: Uint8Array[] = [];
   for (const record of records) {
-    all.push(withoutValue(record));
+    all.push(strip(record));
     if (all.length % SLICE_RECORDS === 0) yield;
   }
   return all;

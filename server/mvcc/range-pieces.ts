@@ -5,7 +5,7 @@ import { FoundVersions } from "./found-versions.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
 import { answerRange, type RangeAnswer } from "./range-answer.ts";
-import { limitOf, readRevision, type RangeView } from "./range-plan.ts";
+import { limitOf, readRevision, stripOf, type RangeFrame, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /** Bytes of records in one piece, unless one alone has more: many clients take no message above 4 MiB. */
@@ -18,7 +18,7 @@ const PIECE_BYTES = 1024 * 1024;
 export class RangePieces {
   readonly #view: RangeView;
   readonly #cache: RecordCache;
-  readonly #isKeysOnly: boolean;
+  readonly #strip: RangeFrame["strip"];
   readonly #isCountOnly: boolean;
   readonly #startRevision: Revision;
   /** What is planned and has not gone out is in `versions`. */
@@ -32,7 +32,7 @@ export class RangePieces {
     view.noteRange();
     this.#view = view;
     this.#cache = cache;
-    this.#isKeysOnly = request.keysOnly;
+    this.#strip = stripOf(view, request);
     this.#isCountOnly = request.countOnly;
     this.#startRevision = view.currentRevision;
     const revision = readRevision(view, Number(request.revision));
@@ -61,7 +61,7 @@ export class RangePieces {
     const header = this.#isOver ? revisionHeader(this.#startRevision) : undefined;
     const count = this.#isOver ? found.count : 0;
     const more = count > this.#sent && !this.#isCountOnly;
-    const frame = { header, more, count, isKeysOnly: this.#isKeysOnly, arrange: undefined };
+    const frame = { header, more, count, strip: this.#strip, arrange: undefined };
     return yield* answerRange(this.#cache, { needs, frame });
   }
 

@@ -1,3 +1,4 @@
+import type { Compatibility } from "../base/compatibility.ts";
 import { compareBytes } from "../base/bytes.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Revision } from "../base/ids.ts";
@@ -11,11 +12,12 @@ import { FoundVersions } from "./found-versions.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
-import { recordValue } from "./record-codec.ts";
+import { recordValue, withoutValue, withoutValueAndLease } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /** What a range reads from, as it is now: a plan in slices looks again after each pause. */
 export interface RangeView {
+  readonly compatibility: Compatibility;
   readonly index: HistoryIndex;
   readonly currentRevision: Revision;
   readonly compactRevision: Revision;
@@ -30,7 +32,8 @@ export interface RangeFrame {
   /** Undefined in a piece that others follow. */
   readonly header: ResponseHeader | undefined;
   readonly count: number;
-  readonly isKeysOnly: boolean;
+  /** Takes from a record what was not asked for; undefined: nothing. */
+  readonly strip: ((record: Uint8Array) => Uint8Array) | undefined;
   /** Whether there are more keys than the limit lets through. */
   readonly more: boolean;
   /** Puts the records of `needs` in their order and leaves out those beyond the limit; undefined if they are so already. */
@@ -61,7 +64,7 @@ export function* planRange(view: RangeView, request: RangeRequest): Fetching<Ran
     if (revision < view.cleanedRevision) throw new DomainError("compacted");
     rest = found.visit(view.index, rest);
   }
-  return yield* planOf(found, request, current);
+  return yield* planOf(found, request, current, stripOf(view, request));
 }
 
 /** The revision that a read means, if it can be read. */
@@ -70,6 +73,12 @@ export function readRevision(view: RangeView, asked: Revision): Revision {
   const revision = asked <= 0 ? view.currentRevision : asked;
   if (revision < view.compactRevision) throw new DomainError("compacted");
   return revision;
+}
+
+/** What a keys-only range does to its records. */
+export function stripOf(view: RangeView, { keysOnly, sortTarget }: RangeRequest): RangeFrame["strip"] {
+  if (!keysOnly) return undefined;
+  return view.compatibility.keysOnlyHasLease || sortTarget === SortTarget.VALUE ? withoutValue : withoutValueAndLease;
 }
 
 /** How many keys may go out. */
@@ -84,7 +93,12 @@ function wantedBy(request: RangeRequest): number {
   return request.sortOrder !== SortOrder.NONE || hasRevisionBounds(request) ? Infinity : limitOf(request) + 1;
 }
 
-function* planOf({ versions, count }: FoundVersions, request: RangeRequest, current: Revision): Slices<RangePlan> {
+function* planOf(
+  { versions, count }: FoundVersions,
+  request: RangeRequest,
+  current: Revision,
+  strip: RangeFrame["strip"],
+): Slices<RangePlan> {
   const limit = limitOf(request);
   const found = yield* sorted(versions.filter(filterOf(request)), request);
   const more = found.length > limit;
@@ -94,7 +108,7 @@ function* planOf({ versions, count }: FoundVersions, request: RangeRequest, curr
   const frame: RangeFrame = {
     header: revisionHeader(current),
     count,
-    isKeysOnly: request.keysOnly,
+    strip,
     more,
     arrange: isByValue ? (records) => byValue(records, request, limit) : undefined,
   };

@@ -85,6 +85,18 @@ export function withoutValue(record: Uint8Array): Uint8Array {
   return rest;
 }
 
+/** The same without its lease: both are its last fields. */
+export function withoutValueAndLease(record: Uint8Array): Uint8Array {
+  const reader = new WireReader(record);
+  while (!reader.done) {
+    const end = reader.position;
+    const tag = reader.tag();
+    if (tag === TAG.value || tag === TAG.lease) return new Uint8Array(record.subarray(0, end));
+    reader.skip(tag, 0);
+  }
+  return record;
+}
+
 function readField(reader: WireReader, kv: KeyValue): void {
   const tag = reader.tag();
   switch (tag) {

@@ -1,3 +1,4 @@
+import type { Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
@@ -88,6 +89,10 @@ export class WriteTxn implements RangeView {
   /** The revision that a read sees now: the new one as soon as something has changed. */
   get currentRevision(): Revision {
     return this.#changes.length === 0 ? this.#main - 1 : this.#main;
+  }
+
+  get compatibility(): Compatibility {
+    return this.#view.compatibility;
   }
 
   get compactRevision(): Revision {

@@ -1,3 +1,4 @@
+import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
 import type { Store } from "../backend/store.ts";
@@ -27,6 +28,10 @@ export interface NodeConfig {
   readonly forcesNewCluster?: boolean | undefined;
   /** Defragment at the start if that frees at least so much; undefined: never. */
   readonly bootstrapDefragBytes?: number | undefined;
+  readonly compatibility: Compatibility;
+  /** The feature gates FastLeaseKeepAlive and PriorityRequest. */
+  readonly hasFastKeepAlive: boolean;
+  readonly prefersRevocations: boolean;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;

@@ -7,6 +7,7 @@ import type { Log, LogClient, LogStart } from "../ports/log.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
+import { operationName } from "../replica/operation-durations.ts";
 import { AutoCompactor } from "../replica/auto-compactor.ts";
 import { Awareness } from "../consensus/awareness.ts";
 import { CorruptionCheck } from "../replica/corruption-check.ts";
@@ -84,6 +85,7 @@ export class NodeRuntime {
       tallies: this.#state.tallies,
       electionTimeoutMs: this.#requests.electionTimeoutMs,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
+      hasFastKeepAlive: config.hasFastKeepAlive,
       hasCheckpoints: config.hasLeaseCheckpoints,
       applied: this.#state.applied,
       committed: () => this.#log.status.commit,
@@ -173,7 +175,7 @@ export class NodeRuntime {
   }
 
   readonly #propose = (command: Command, caller?: Caller, asker?: Asker) =>
-    this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), asker);
+    this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), asker, operationName(command));
   readonly #tick = (): void => {
     this.#awareness.look();
   };

@@ -49,6 +49,8 @@ export function makeRequestParts(options: RequestPartsOptions): RequestParts {
       tallies: tallies.consensus,
       clock,
       nextId,
+      durations: tallies.requests,
+      prefersRevocations: config.prefersRevocations,
       maxRequestBytes: config.maxRequestBytes,
       timeoutMs,
       applyLag: () => log().status.commit - applied.value,

@@ -69,6 +69,7 @@ async function abandon({ wal, replica, lock }: Recovered): Promise<void> {
 function machineOptions(config: NodeConfig): Omit<StateMachineOptions, "memberId"> {
   return {
     quotaBytes: config.quotaBytes === 0 ? DEFAULT_QUOTA_BYTES : config.quotaBytes,
+    compatibility: config.compatibility,
     maxLearners: config.maxLearners,
     // etcd's minimum: a lease must survive an election.
     minLeaseTtlSeconds: Math.ceil((1.5 * config.tickMs * config.electionTicks) / 1000),

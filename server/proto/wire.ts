@@ -141,6 +141,11 @@ export class WireReader {
     return this.#position >= this.#end;
   }
 
+  /** Where the next byte is read. */
+  get position(): number {
+    return this.#position;
+  }
+
   /** The next field's number and wire type: `number << 3 | type`. */
   tag(): number {
     const tag = this.varint();

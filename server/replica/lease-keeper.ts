@@ -46,6 +46,8 @@ export interface LeaseKeeperOptions {
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly hasCheckpoints: boolean;
+  /** A lease that is known is renewed without waiting for what is committed to be applied. */
+  readonly hasFastKeepAlive?: boolean;
   readonly propose: (command: Command, caller?: Caller, asker?: Asker) => Promise<unknown>;
   readonly tallies?: NodeTallies | undefined;
 }
@@ -117,10 +119,12 @@ export class LeaseKeeper {
 
   /** `onExpired` is waited for before a lease that has expired is looked at again. */
   async #renewNow(id: LeaseId, asker: Asker, onExpired: () => Promise<void>): Promise<number> {
-    const { replica, clock, propose, hasCheckpoints } = this.#options;
+    const { replica, clock, propose, leadership, hasCheckpoints, hasFastKeepAlive } = this.#options;
     for (;;) {
       if (asker.isCancelled) throw new DomainError("canceled");
-      await this.#inOffice(id);
+      const isFast =
+        hasFastKeepAlive === true && leadership.isInOffice && replica.machine.lessor.lookup(id) !== undefined;
+      if (!isFast) await this.#inOffice(id);
       const renewal = replica.machine.lessor.renew(id, clock.monotonicMs());
       switch (renewal.kind) {
         case "renewed":

@@ -4,6 +4,9 @@ import { MvccTallies } from "../mvcc/mvcc-tallies.ts";
 import { ConsensusTallies } from "../consensus/consensus-tallies.ts";
 import { DISK_BOUNDS_S, LogTallies } from "../consensus/log-tallies.ts";
 import { ApplyTallies, type OnSlow } from "./apply-tallies.ts";
+import { OperationDurations } from "./operation-durations.ts";
+
+const LATENCY_BOUNDS_S = doublingBounds(0.001, 14);
 
 export interface NodeTalliesOptions {
   /** A monotonic clock in milliseconds; without one nothing takes any time. */
@@ -55,6 +58,15 @@ export class NodeTallies {
     ttlSeconds: new Distribution(doublingBounds(1, 24)),
   };
   readonly watches = { streams: 0, sentEvents: 0, pendingEvents: 0 };
+  /** From the arrival of a request to its outcome. */
+  readonly requests = new OperationDurations(LATENCY_BOUNDS_S);
+  /** How long it takes to hand responses to watch streams. */
+  readonly watchSending = {
+    eventsSeconds: new Distribution(LATENCY_BOUNDS_S),
+    perEventSeconds: new Distribution(LATENCY_BOUNDS_S),
+    controlSeconds: new Distribution(LATENCY_BOUNDS_S),
+    progressSeconds: new Distribution(LATENCY_BOUNDS_S),
+  };
   readonly health = {
     successes: 0,
     failures: 0,

@@ -1,6 +1,6 @@
 import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
-import { ETCD_VERSION, KVORUM_VERSION } from "../base/versions.ts";
+import { KVORUM_VERSION } from "../base/versions.ts";
 import type { RemoteMember } from "../ports/network.ts";
 import type { PeerQuestions } from "../ports/peer-handlers.ts";
 import type { Replica } from "../volume/replica.ts";
@@ -28,7 +28,7 @@ export function peerQuestions(options: PeerQuestionsOptions): PeerQuestions {
   return {
     members: async () => membersOf(options),
     version: async () => ({
-      etcdserver: ETCD_VERSION,
+      etcdserver: replica.machine.compatibility.version,
       etcdcluster: membership().clusterVersion ?? "not_decided",
       storage: replica.machine.storageVersion.detected ?? "unknown",
       kvorum: KVORUM_VERSION,

@@ -4,6 +4,7 @@ import { DomainError, type Fault } from "../base/domain-error.ts";
 import { ConsensusTallies } from "../consensus/consensus-tallies.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
+import type { OperationDurations } from "./operation-durations.ts";
 
 /** Log entries that may be committed and not applied before new proposals are turned away (etcd's maxGapBetweenApplyAndCommitIndex). */
 const MAX_APPLY_LAG = 5000;
@@ -30,6 +31,7 @@ export const MEMBER_ITSELF: Asker = { isCancelled: false };
 
 interface Waiter<Outcome> {
   readonly id: bigint;
+  readonly operation: string;
   /** As the entry will carry it. */
   readonly data: Uint8Array;
   readonly asker: Asker;
@@ -51,6 +53,9 @@ export interface ProposalsOptions {
   readonly onGivenUp: () => void;
   /** Which fault a proposal that timed out ends with; depends on what the member has seen of its leader. */
   readonly timeoutFault: () => Fault;
+  /** Leases may still be revoked while up to twice as many entries wait to be applied. */
+  readonly prefersRevocations?: boolean;
+  readonly durations?: OperationDurations;
   readonly tallies?: ConsensusTallies | undefined;
 }
 
@@ -83,15 +88,15 @@ export class Proposals<Outcome> implements ProposalSource {
    * Proposes what `encode` makes of a fresh id; resolves with what applying it gave, rejects if that did not happen in time.
    * It is not begun once its asker has been cancelled.
    */
-  propose(encode: (id: bigint) => Uint8Array, asker: Asker = MEMBER_ITSELF): Promise<Outcome> {
-    const refusal = this.#refusal();
+  propose(encode: (id: bigint) => Uint8Array, asker: Asker = MEMBER_ITSELF, operation = "unknown"): Promise<Outcome> {
+    const refusal = this.#refusal(operation);
     if (refusal !== undefined) return Promise.reject(new DomainError(refusal));
     const id = this.#options.nextId();
     const bytes = encode(id);
     if (bytes.length > this.#options.maxRequestBytes) return Promise.reject(new DomainError("request-too-large"));
     return new Promise<Outcome>((resolve, reject) => {
       const deadlineMs = this.#options.clock.monotonicMs() + this.#options.timeoutMs;
-      const waiter = { id, data: bytes, asker, resolve, reject, deadlineMs };
+      const waiter = { id, operation, data: bytes, asker, resolve, reject, deadlineMs };
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
@@ -133,6 +138,7 @@ export class Proposals<Outcome> implements ProposalSource {
     const waiter = this.#waiters.get(id);
     if (!waiter) return;
     this.#waiters.delete(id);
+    this.#observe(waiter, true);
     waiter.resolve(outcome);
   }
 
@@ -147,10 +153,17 @@ export class Proposals<Outcome> implements ProposalSource {
     this.#sweep = undefined;
   }
 
-  #refusal(): Fault | undefined {
+  #observe({ operation, deadlineMs }: Waiter<Outcome>, isApplied: boolean): void {
+    const { durations, clock, timeoutMs } = this.#options;
+    durations?.observe(operation, isApplied, clock.monotonicMs() - (deadlineMs - timeoutMs));
+  }
+
+  #refusal(operation: string): Fault | undefined {
     if (this.#end !== undefined) return this.#end;
     const isFull = this.#queue.length >= MAX_QUEUED_PROPOSALS || this.#queuedBytes >= MAX_QUEUED_BYTES;
-    return isFull || this.#options.applyLag() > MAX_APPLY_LAG ? "too-many-requests" : undefined;
+    const { applyLag, prefersRevocations = false } = this.#options;
+    const maxLag = prefersRevocations && operation === "LeaseRevoke" ? 2 * MAX_APPLY_LAG : MAX_APPLY_LAG;
+    return isFull || applyLag() > maxLag ? "too-many-requests" : undefined;
   }
 
   /** Takes out of the queue what its asker has given up, or was or will be told to have timed out. */
@@ -178,6 +191,7 @@ export class Proposals<Outcome> implements ProposalSource {
   #giveUp(waiter: Waiter<Outcome>, fault: Fault): void {
     if (!this.#waiters.delete(waiter.id)) return;
     this.#tallies.failedProposals++;
+    this.#observe(waiter, false);
     waiter.reject(new DomainError(fault));
   }
 

@@ -1,10 +1,9 @@
-import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "../base/versions.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, PeerVersion } from "../ports/network.ts";
 import type { NodeId } from "../base/ids.ts";
-import type { MinorVersion } from "../base/minor-version.ts";
+import { storedText, type MinorVersion } from "../base/minor-version.ts";
 import { newerOf, newestVersionIn } from "../cluster/entry-version.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Command } from "./command.ts";
@@ -99,7 +98,7 @@ export class VersionMonitor {
     const { targetVersion } = downgrade;
     logger.info("The server is ready to downgrade", {
       "target-version": targetVersion,
-      "server-version": ETCD_VERSION,
+      "server-version": replica.machine.compatibility.version,
     });
   }
 
@@ -148,7 +147,7 @@ export class VersionMonitor {
   async #lowestVersion(): Promise<string | undefined> {
     const answers = await this.#ask();
     if (answers.some((answer) => answer === undefined)) return undefined;
-    let lowest = ETCD_CLUSTER_VERSION;
+    let lowest = storedText(this.#options.replica.machine.compatibility.release);
     for (const answer of answers) {
       const version = `${(answer?.etcdserver ?? "").split(".").slice(0, 2).join(".")}.0`;
       if (compareVersions(version, lowest) < 0) lowest = version;

@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
-import { ETCD_VERSION } from "../base/versions.ts";
 
 /** The oldest cluster that etcd 3.6 talks to. */
 const MIN_CLUSTER_VERSION = "3.0.0";
@@ -11,15 +10,21 @@ const ANCIENT_VERSION = "2.0.0";
 export interface NetworkIdentity {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
+  readonly etcdVersion: string;
   /** This member's own peer URLs, so that one who does not know it yet can answer. */
   readonly localPeerUrls: readonly string[];
 }
 
 /** What every request to a raft endpoint carries (peer-protocol §1). */
-export function raftHeaders({ selfId, clusterId, localPeerUrls }: NetworkIdentity): Readonly<Record<string, string>> {
+export function raftHeaders({
+  selfId,
+  clusterId,
+  localPeerUrls,
+  etcdVersion,
+}: NetworkIdentity): Readonly<Record<string, string>> {
   return {
     "X-Server-From": hexId(selfId),
-    "X-Server-Version": ETCD_VERSION,
+    "X-Server-Version": etcdVersion,
     "X-Min-Cluster-Version": MIN_CLUSTER_VERSION,
     "X-Etcd-Cluster-Id": hexId(clusterId),
     "X-Peerurls": localPeerUrls.join(","),
@@ -30,7 +35,8 @@ export function raftHeaders({ selfId, clusterId, localPeerUrls }: NetworkIdentit
 export function incompatibility(headers: IncomingHttpHeaders, identity: NetworkIdentity): string | undefined {
   const theirs = majorMinor(headerOf(headers, "x-server-version") ?? ANCIENT_VERSION);
   const theirLowest = majorMinor(headerOf(headers, "x-min-cluster-version") ?? ANCIENT_VERSION);
-  if (theirs < majorMinor(MIN_CLUSTER_VERSION) || theirLowest > majorMinor(ETCD_VERSION)) return "incompatible version";
+  if (theirs < majorMinor(MIN_CLUSTER_VERSION) || theirLowest > majorMinor(identity.etcdVersion))
+    return "incompatible version";
   return headerOf(headers, "x-etcd-cluster-id") === hexId(identity.clusterId) ? undefined : "cluster ID mismatch";
 }
 

@@ -58,7 +58,7 @@ export class PeerNetwork implements Network {
   constructor(options: PeerNetworkOptions) {
     const { handlers, clock, logger, tls, security, localAddress, selfId, clusterId, localPeerUrls } = options;
     this.#options = options;
-    this.identity = { selfId, clusterId, localPeerUrls };
+    this.identity = { selfId, clusterId, localPeerUrls, etcdVersion: options.etcdVersion };
     this.data = new PeerData({
       ...options,
       isLed: () => handlers.isLed(),

@@ -1,5 +1,4 @@
 import { hexId, type NodeId } from "../base/ids.ts";
-import { ETCD_VERSION } from "../base/versions.ts";
 import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
@@ -61,7 +60,7 @@ export class RaftHttp {
     const { handlers, network, onMember } = this.#options;
     const { request, response, path } = exchange;
     // Without it the peer takes us for etcd 2.0 and hangs up.
-    response.setHeader("X-Server-Version", ETCD_VERSION);
+    response.setHeader("X-Server-Version", network.identity.etcdVersion);
     if (!this.#isCompatible(exchange)) return;
     const [, kind, fromText = ""] = /^\/raft\/stream\/(msgapp|message)\/([^/]*)$/.exec(path) ?? [];
     if (kind !== "msgapp" && kind !== "message") return sendError(exchange, 404, "invalid path");

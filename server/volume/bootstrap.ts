@@ -1,6 +1,6 @@
+import { DEFAULT_COMPATIBILITY, type Compatibility } from "../base/compatibility.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import { must } from "../base/assert.ts";
-import { ETCD_VERSION } from "../base/versions.ts";
 import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
 import { memberJson } from "../cluster/member-json.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -97,6 +97,7 @@ export interface JoinWorld {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly compatibility?: Compatibility | undefined;
   /** Asked where the texts of URLs differ; without it they are different. */
   readonly sameUrls?: SameUrls | undefined;
 }
@@ -110,7 +111,7 @@ export async function bootstrapExisting(cluster: InitialCluster, world: JoinWorl
   const self = cluster.joinsAs
     ? announcedLearner(remote, wanted, cluster.joinsAs)
     : await memberByFlags(remote, cluster, sameUrls);
-  await checkVersions(remote.members, self.id, calls);
+  await checkVersions(remote.members, self.id, world);
   if (!cluster.joinsAs) await refuseNeededDisk(self, remote.members, world);
   return {
     selfId: self.id,
@@ -283,10 +284,11 @@ async function membersOfRunningCluster(others: readonly InitialMember[], calls: 
   );
 }
 
-async function checkVersions(members: readonly RemoteMember[], self: NodeId, calls: PeerCalls): Promise<void> {
+async function checkVersions(members: readonly RemoteMember[], self: NodeId, world: JoinWorld): Promise<void> {
+  const { calls, compatibility: { version: own } = DEFAULT_COMPATIBILITY } = world;
   const others = members.filter((member) => member.id !== self);
   const answers = await Promise.allSettled(others.map((member) => calls.version(member.peerUrls, JOIN_TIMEOUT_MS)));
-  const [ownMajor, ownMinor] = majorMinor(ETCD_VERSION);
+  const [ownMajor, ownMinor] = majorMinor(own);
   let hasAnswer = false;
   for (const answer of answers) {
     if (answer.status === "rejected") continue;
@@ -296,7 +298,7 @@ async function checkVersions(members: readonly RemoteMember[], self: NodeId, cal
     const [major, minor] = majorMinor(version);
     if (major !== ownMajor || minor > ownMinor) {
       throw new BootstrapError(
-        `incompatible with current running cluster: its version is ${version}, ours ${ETCD_VERSION}`,
+        `incompatible with current running cluster: its version is ${version}, ours ${own}: see --compatibility`,
       );
     }
   }

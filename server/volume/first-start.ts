@@ -29,7 +29,7 @@ export async function begin(options: RecoverOptions): Promise<RecoveredMember> {
   const identity =
     clusterState === "new"
       ? await bootstrapNew(cluster, calls, earlyCallers)
-      : await bootstrapExisting(cluster, options);
+      : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
   await discardStores(disk, folder);
   const origin = clusterState === "new" ? NO_DATA : undefined;
   const { wal, mark } = (await unbegunWal(options, identity, origin)) ?? (await makeWal(options, identity, origin));

@@ -127,7 +127,8 @@ function checkState({ storageVersion, failedEntries }: StateMachine, folder: Dat
   if (refusal === undefined) return;
   throw new DataFolderError(
     `data dir ${folder.root}: its store cannot be used: ${refusal}; ` +
-      "start the release that wrote it, or, if it was etcdutl migrate, let that bring it back to 3.6",
+      'start the release that wrote it, with the same --compatibility ("etcdctl downgrade" is the way back), ' +
+      "or, if it was etcdutl migrate, let that bring it back to 3.6",
   );
 }
 

@@ -1,9 +1,10 @@
+import { COMPATIBILITIES } from "../base/compatibility.ts";
+import { storedText } from "../base/minor-version.ts";
 import { equalBytes } from "../base/bytes.ts";
-import { ETCD_CLUSTER_VERSION } from "../base/versions.ts";
 import { CLUSTER, META } from "../backend/buckets.ts";
 import type { SnapshotRow } from "../snapshot/snapshot-file.ts";
 
-/** Of releases after ours, those whose rows mean what ours mean; only their version is another. */
+/** Of releases after 3.6, those whose rows mean the same; only their version is another. */
 const SAME_ROWS: ReadonlySet<string> = new Set(["3.7.0"]);
 
 const VERSION_ROWS = [
@@ -11,9 +12,9 @@ const VERSION_ROWS = [
   { bucket: "cluster", key: CLUSTER.clusterVersion },
 ] as const;
 
-/** A row of a snapshot as a member of this release can start on it: data of etcd 3.7 become data of ours. */
+/** A row of a snapshot as every member can start on it: data of 3.7 become data of 3.6, which members of 3.7 raise again. */
 export function inOurVersion(row: SnapshotRow): SnapshotRow {
   const isVersion = VERSION_ROWS.some(({ bucket, key }) => row.bucket === bucket && equalBytes(row.key, key));
   if (!isVersion || !SAME_ROWS.has(Buffer.from(row.value).toString())) return row;
-  return { ...row, value: Buffer.from(ETCD_CLUSTER_VERSION) };
+  return { ...row, value: Buffer.from(storedText(COMPATIBILITIES["3.6"].release)) };
 }

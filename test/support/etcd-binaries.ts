@@ -55,10 +55,11 @@ export function startKvorum(dataDir: string, ...flags: string[]): Promise<Runnin
   );
 }
 
-async function startServer(
+/** The same for any server. */
+export async function startServer(
   command: readonly string[],
   dataDir: string,
-  flags: readonly string[],
+  flags: readonly string[] = [],
 ): Promise<RunningEtcd> {
   const [program = "", ...args] = command;
   const peerScheme = flags.some((flag) => flag.startsWith("--peer-")) ? "https" : "http";

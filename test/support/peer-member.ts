@@ -135,6 +135,7 @@ export class TestMember {
       handlers: this.handlers,
       selfId: id,
       clusterId: this.handlers.clusterId,
+      etcdVersion: "3.6.16",
       localPeerUrls: [this.url],
       peers: options.peers ?? [],
       clock,

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { etcdBinaries } from "../../tools/etcd-binaries.ts";
+import { etcd37, etcdBinaries } from "../../tools/etcd-binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 
 /** A server that a harness can start: the same code runs against ours and against real etcd. */
@@ -12,7 +12,8 @@ export interface ServerBinary {
 }
 
 /** What `--server` takes, for the help texts. */
-export const SERVER_HELP = "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt), etcd (real 3.6), or a path";
+export const SERVER_HELP =
+  "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt), etcd (real 3.6), source-3.7, etcd-3.7, or a path";
 
 /** The server that a command line names. */
 export function serverBinary(name: string): ServerBinary {
@@ -28,6 +29,12 @@ export function serverBinary(name: string): ServerBinary {
     }
     case "etcd":
       return { name: "etcd", command: [join(etcdBinaries(), "etcd")], isKvorum: false };
+    case "source-3.7": {
+      const source = serverBinary("source");
+      return { ...source, command: [...source.command, "--compatibility=3.7"] };
+    }
+    case "etcd-3.7":
+      return { name: "etcd", command: [etcd37("etcd")], isKvorum: false };
     default:
       return { name, command: [name], isKvorum: true };
   }

@@ -10,7 +10,7 @@ import { AFTER_FAILURES, isListed, NOT_OURS, NOT_THEIRS } from "./deliberate-dif
 type Families = ReadonlyMap<string, MetricFamily>;
 
 /** Three members that have done a little of everything; what their first one then tells. */
-async function familiesOf(server: "etcd" | "source", detail: "basic" | "extensive"): Promise<Families> {
+async function familiesOf(server: string, detail: "basic" | "extensive"): Promise<Families> {
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 3, flags: ["--metrics", detail] });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -115,10 +115,14 @@ function countsOf(families: Families): Readonly<Record<string, number>> {
   return Object.fromEntries(COUNTED.map((name) => [name, valueOf(families, name)]));
 }
 
-describe.each(["basic", "extensive"] as const)("with %s metrics", (detail) => {
+describe.each([
+  ["basic", "etcd", "source"],
+  ["extensive", "etcd", "source"],
+  ["basic", "etcd-3.7", "source-3.7"],
+] as const)("with %s metrics, beside %s", (detail, reference, server) => {
   test("three members expose the families that etcd's expose, of the same types, labels and buckets", async () => {
-    const theirs = withoutFailures(await familiesOf("etcd", detail));
-    const ours = withoutFailures(await familiesOf("source", detail));
+    const theirs = withoutFailures(await familiesOf(reference, detail));
+    const ours = withoutFailures(await familiesOf(server, detail));
     const missing = [...theirs.keys()].filter((name) => !ours.has(name) && !isListed(NOT_OURS, name));
     const additional = [...ours.keys()].filter((name) => !theirs.has(name) && !isListed(NOT_THEIRS, name));
     const shared = [...theirs.keys()].filter((name) => ours.has(name));

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { answerOf, contentsOf } from "../../support/compared-answers.ts";
-import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
+import { startServer } from "../../support/etcd-binaries.ts";
 import { RandomOperations } from "../../support/random-operations.ts";
+import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** Calls of each seed, unless `KVORUM_HISTORY=all` asks for the long form. */
@@ -22,11 +23,17 @@ async function hashes(client: Client, operations: RandomOperations): Promise<rea
   return answers;
 }
 
-test.each([1, 20_26])(
-  "the same calls get the same answers and the same hashes from Kvorum and from etcd (seed %d)",
-  async (seed) => {
+test.each([
+  ["etcd", 1, "source"],
+  ["etcd-3.7", 20_26, "source-3.7"],
+])(
+  "the same calls get the same answers and the same hashes from Kvorum and from %s (seed %d)",
+  async (reference, seed, server) => {
     const started = Date.now();
-    const [theirs, ours] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
+    const [theirs, ours] = await Promise.all([
+      startServer(serverBinary(reference).command, tempFolder()),
+      startServer(serverBinary(server).command, tempFolder()),
+    ]);
     const etcd = new Client({ endpoints: [theirs.endpoint] });
     const kvorum = new Client({ endpoints: [ours.endpoint] });
     const operations = new RandomOperations(seed);

@@ -23,7 +23,7 @@ async function logNewerRequest({ client, peerUrl }: ClusterMember): Promise<void
   const data = toBinary(InternalRaftRequestSchema, request);
   const entry = { type: EntryType.Normal, term: 0, index: 0, data };
   const body = encodeMessage(message({ type: MessageType.Prop, from: STRANGER, to, entries: [entry] }));
-  const headers = raftHeaders({ selfId: STRANGER, clusterId, localPeerUrls: [] });
+  const headers = raftHeaders({ selfId: STRANGER, clusterId, etcdVersion: "3.6.16", localPeerUrls: [] });
   const answer = await fetch(`${peerUrl}/raft`, { method: "POST", headers, body: Buffer.from(body) });
   if (answer.status !== 204) throw new Error(`${String(answer.status)} ${await answer.text()}`);
 }

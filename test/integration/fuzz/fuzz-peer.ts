@@ -28,7 +28,12 @@ export async function fuzzPeer(
 ): Promise<Tally> {
   const tally = new Tally();
   const sender = new PlainSender(url, tally);
-  const headers = raftHeaders({ selfId: STRANGER, clusterId, localPeerUrls: ["http://127.0.0.1:9"] });
+  const headers = raftHeaders({
+    selfId: STRANGER,
+    clusterId,
+    etcdVersion: "3.6.16",
+    localPeerUrls: ["http://127.0.0.1:9"],
+  });
   await inParallel(count, WIDTH, async () => {
     const raft = mutated(encodeMessage(sampleRaftMessage(selfId, random)), random);
     const requests: readonly (() => PlainRequest)[] = [

@@ -1,3 +1,4 @@
+import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { dataFolder } from "../../../server/volume/data-folder.ts";
@@ -216,6 +217,9 @@ export class SimulatedMember {
       advertiseClientUrls: [`http://${this.name}:2379`],
       cluster: { selfName: this.name, token: "simulation", members: this.#cluster() },
       clusterState: this.#clusterState,
+      compatibility: DEFAULT_COMPATIBILITY,
+      hasFastKeepAlive: false,
+      prefersRevocations: false,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       quotaBytes: -1,

@@ -15,7 +15,7 @@ test.each([
   ["4.5.0", "4.6.0", 'version "4.6.0" is not supported'],
   ["3.6.0", "4.0.0", "changing major storage version is not supported"],
 ])("a store of %s that is to be %s: %s", (from, to, refusal) => {
-  expect(migrationRefusal(must(parseStored(from)), must(parseStored(to)))).toBe(refusal);
+  expect(migrationRefusal(must(parseStored(from)), must(parseStored(to)), { major: 3, minor: 6 })).toBe(refusal);
 });
 
 test("a store says its version since 3.6", () => {

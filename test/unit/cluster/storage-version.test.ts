@@ -6,7 +6,7 @@ import { StorageVersion } from "../../../server/cluster/storage-version.ts";
 /** A store with this row, of a member whose last entry was of this term. */
 function storeWith(row: string | undefined, term = 2) {
   const buffer = new WriteBuffer();
-  const version = new StorageVersion(buffer, () => term);
+  const version = new StorageVersion(buffer, () => term, { major: 3, minor: 6 });
   if (row !== undefined) version.load(row);
   return { version, written: () => buffer.get("meta", META.storageVersion) };
 }

@@ -14,6 +14,7 @@ const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty
 /** Serves on a port of its own; resolves with its URL. */
 async function serve(endpoints: Partial<MemberEndpoints> = {}, raft?: PeerHandler): Promise<string> {
   const answer = memberAnswer({
+    etcdVersion: "3.6.16",
     identity: () => IDENTITY,
     isSigned: () => true,
     offer: async () => undefined,

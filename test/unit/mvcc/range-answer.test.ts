@@ -2,7 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RangeAnswer } from "../../../server/mvcc/range-answer.ts";
-import { decodeRecord, encodeRecord } from "../../../server/mvcc/record-codec.ts";
+import { decodeRecord, encodeRecord, withoutValue } from "../../../server/mvcc/record-codec.ts";
 import { answerEncoder } from "../../../server/mvcc/wire-answer.ts";
 import type { RangeFrame } from "../../../server/mvcc/range-plan.ts";
 import { RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
@@ -33,7 +33,7 @@ const frame = fc
       },
       count,
       more,
-      isKeysOnly,
+      strip: isKeysOnly ? withoutValue : undefined,
       arrange: undefined,
     })),
   );
@@ -44,7 +44,7 @@ describe("the answer to a range", () => {
       fc.property(frame, fc.array(record, { maxLength: 30 }), (about, records) => {
         const kvs = records.map((bytes) => {
           const kv = decodeRecord(bytes);
-          return about.isKeysOnly ? { ...kv, value: new Uint8Array() } : kv;
+          return about.strip ? { ...kv, value: new Uint8Array() } : kv;
         });
         const message: RangeResponse = {
           $typeName: "etcdserverpb.RangeResponse",
@@ -72,7 +72,7 @@ describe("the answer to a range", () => {
     const header = fc.sample(frame, 1)[0]?.header;
     if (!header) throw new Error("a sample has a header");
     const answer = new RangeAnswer(
-      { header, count: records.length, more: false, isKeysOnly: false, arrange: undefined },
+      { header, count: records.length, more: false, strip: undefined, arrange: undefined },
       records,
     );
     expect([...answer.encode()]).toEqual([answer.wire.length, undefined, undefined, undefined, undefined]);

@@ -277,3 +277,17 @@ test("another member that renews an expired lease is told at once to ask again: 
   setup.clock.advance(60_000);
   await expect(setup.keeper.renewHere(7n, MEMBER_ITSELF)).rejects.toThrow("timeout-wait-applied");
 });
+
+test.each([
+  [true, 7n, 10],
+  [true, 8n, "waits"],
+  [false, 7n, "waits"],
+])(
+  "FastLeaseKeepAlive=%s: at a leader that is behind with applying, a renewal of lease %d: %s",
+  async (hasFastKeepAlive, id, outcome) => {
+    const setup = setUp({}, { hasFastKeepAlive, committed: () => 5 });
+    setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+    lead(setup);
+    expect(await Promise.race([setup.keeper.renew(id, MEMBER_ITSELF), settle().then(() => "waits")])).toBe(outcome);
+  },
+);

@@ -32,6 +32,7 @@ describe("proposals", () => {
       nextId: () => ++id,
       maxRequestBytes: 2_000_000,
       timeoutMs: 1000,
+      prefersRevocations: true,
       applyLag: () => lag,
       onQueued: () => void woken++,
       onGivenUp: () => void givenUp++,
@@ -82,6 +83,15 @@ describe("proposals", () => {
     lag = 5001;
     await expect(put()).rejects.toThrow("too-many-requests");
     expect(proposals.pending).toBe(0);
+  });
+
+  test("that revoke leases are preferred until it is twice as far behind", async () => {
+    const revoke = () => proposals.propose(() => bytes(""), undefined, "LeaseRevoke");
+    lag = 10_000;
+    void revoke();
+    expect(proposals.pending).toBe(1);
+    lag++;
+    await expect(revoke()).rejects.toThrow("too-many-requests");
   });
 
   test("that wait too long fail, the later ones later", async () => {

@@ -1,6 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { ETCD_CLUSTER_VERSION } from "../../../server/base/versions.ts";
 import { MemoryStore } from "../../../server/backend/memory-store.ts";
 import { memberJson } from "../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../server/consensus/raft-storage.ts";
@@ -63,7 +62,7 @@ const turn = (): Promise<unknown> => new Promise(setImmediate);
 
 describe("the cluster's version", () => {
   test.each([
-    ["ours if all others are as new", [answer("3.6.16"), answer("3.6.1")], ETCD_CLUSTER_VERSION],
+    ["ours if all others are as new", [answer("3.6.16"), answer("3.6.1")], "3.6.0"],
     ["that of the oldest member", [answer("3.5.9"), answer("3.6.1")], "3.5.0"],
     ["the lowest there is while somebody does not answer", [answer("3.6.1"), undefined], "3.0.0"],
   ])("is %s", async (_, answers, expected) => {
@@ -81,7 +80,7 @@ describe("the cluster's version", () => {
     monitor.onOffice();
     expect(proposed).toEqual([]);
     await turn();
-    expect(proposed).toEqual([ETCD_CLUSTER_VERSION]);
+    expect(proposed).toEqual(["3.6.0"]);
   });
 
   test("is decided by the leader only", async () => {

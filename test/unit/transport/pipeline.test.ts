@@ -5,7 +5,7 @@ import { isRemoval } from "../../../server/transport/pipeline.ts";
 
 const SELF = 1n;
 const OTHER = 2n;
-const identity = { selfId: SELF, clusterId: 0xc1n, localPeerUrls: [] };
+const identity = { selfId: SELF, clusterId: 0xc1n, etcdVersion: "3.6.16", localPeerUrls: [] };
 
 test.each<[string, boolean, { readonly status?: number; readonly cluster?: string; readonly from?: bigint }]>([
   ["of this member's own message", true, {}],

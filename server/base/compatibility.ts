@@ -1,0 +1,65 @@
+import type { MinorVersion } from "./minor-version.ts";
+
+/**
+ * All that differs between the releases of etcd that a member can stand in for (--compatibility). None of it changes what an entry of
+ * the log does to the state, so members of one cluster may differ.
+ */
+export interface Compatibility {
+  /** What the member says that it is; clients choose features by it. */
+  readonly version: string;
+  /** The highest cluster version and storage version that it works with. */
+  readonly release: MinorVersion;
+  /** Whether a keys-only range tells the keys' leases. One that is sorted by value always does. */
+  readonly keysOnlyHasLease: boolean;
+  /** What a put in a txn is refused for when neither its key nor its lease exists. */
+  readonly txnPutMisses: "key" | "lease";
+  readonly authStatusNeedsRoot: boolean;
+  /** What follows an alarm in the errors of Status. */
+  readonly alarmSuffix: string;
+  readonly removedFlags: RegExp | undefined;
+  readonly unknownGates: readonly string[];
+  /** Whether the path of a Unix socket may be advertised to clients. */
+  readonly advertisesSockets: boolean;
+  /** Whether the metrics have the durations of requests and of sending to watchers. */
+  readonly hasLatencyMetrics: boolean;
+  /** Whether they count reads and writes of the 2.x store. */
+  readonly hasV2StoreMetrics: boolean;
+}
+
+/** By the value of the flag. */
+export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
+  "3.6": {
+    version: "3.6.16",
+    release: { major: 3, minor: 6 },
+    keysOnlyHasLease: true,
+    txnPutMisses: "key",
+    authStatusNeedsRoot: true,
+    alarmSuffix: " ",
+    removedFlags: undefined,
+    unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
+    advertisesSockets: false,
+    hasLatencyMetrics: false,
+    hasV2StoreMetrics: true,
+  },
+  "3.7": {
+    version: "3.7.4",
+    release: { major: 3, minor: 7 },
+    keysOnlyHasLease: false,
+    txnPutMisses: "lease",
+    authStatusNeedsRoot: false,
+    alarmSuffix: "",
+    removedFlags: /^(?:experimental-|discovery$|discovery-proxy$)/,
+    unknownGates: [],
+    advertisesSockets: true,
+    hasLatencyMetrics: true,
+    hasV2StoreMetrics: false,
+  },
+};
+
+/** Of a member without the flag, and of the tools. */
+export const DEFAULT_COMPATIBILITY = COMPATIBILITIES["3.6"];
+
+/** The one that the flag names; the default for any other text. */
+export function compatibilityNamed(name: string | undefined): Compatibility {
+  return Object.entries(COMPATIBILITIES).find(([each]) => each === name)?.[1] ?? DEFAULT_COMPATIBILITY;
+}

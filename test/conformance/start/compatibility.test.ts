@@ -1,0 +1,133 @@
+import { expect, onTestFinished, test } from "vitest";
+import { Client } from "../../../server/client/client.ts";
+import {
+  AlarmRequest_AlarmAction,
+  AlarmType,
+  DowngradeRequest_DowngradeAction as Action,
+  Maintenance,
+  RangeRequest_SortTarget,
+} from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { answerOf } from "../../support/compared-answers.ts";
+import { startServer } from "../../support/etcd-binaries.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
+import { hashAgreement } from "../../support/hash-agreement.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+const key = bytes("k");
+const keysOnly = { key, keysOnly: true };
+
+/** The calls that 3.6 and 3.7 answer differently, with what they need before. */
+const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
+  grant: ({ lease }) => lease.leaseGrant({ ID: 77n, TTL: 600n }),
+  put: ({ kv }) => kv.put({ key, value: bytes("v"), lease: 77n }),
+  "keys only": ({ kv }) => kv.range(keysOnly),
+  "keys only, by value": ({ kv }) => kv.range({ ...keysOnly, sortTarget: RangeRequest_SortTarget.VALUE }),
+  "keys only, in a txn": ({ kv }) =>
+    kv.txn({
+      success: [
+        { request: { case: "requestPut", value: { key, lease: 77n } } },
+        { request: { case: "requestRange", value: keysOnly } },
+      ],
+    }),
+  "neither key nor lease": ({ kv }) =>
+    kv.txn({
+      success: [{ request: { case: "requestPut", value: { key: bytes("no"), ignoreValue: true, lease: 5n } } }],
+    }),
+  "down to 3.5": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.5" }),
+  "down to 3.6": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.6" }),
+  status: async ({ maintenance }) => {
+    await maintenance.alarm({ action: AlarmRequest_AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE });
+    const { version, storageVersion, errors } = await maintenance.status({});
+    // Go's protobuf library doubles blanks at random.
+    return { version, storageVersion, errors: errors.map((text) => text.replace("  ", " ")) };
+  },
+  "auth status of nobody": async ({ auth }) => {
+    await auth.userAdd({ name: "root", options: { noPassword: true } });
+    await auth.userGrantRole({ user: "root", role: "root" });
+    await auth.authEnable({});
+    return auth.authStatus({});
+  },
+};
+
+async function versionsAt(url: string): Promise<unknown> {
+  return (await fetch(`${url}/version`)).json();
+}
+
+async function expectVersion(urls: readonly string[], version: string): Promise<void> {
+  for (const url of urls)
+    await expect.poll(() => versionsAt(url)).toMatchObject({ etcdcluster: version, storage: version });
+}
+
+async function answersOf(server: string, version: string): Promise<readonly string[]> {
+  const { endpoint } = await startServer(serverBinary(server).command, tempFolder());
+  await expectVersion([endpoint], version);
+  const client = new Client({ endpoints: [endpoint] });
+  onTestFinished(() => client.close());
+  const answers = [JSON.stringify(await versionsAt(endpoint))];
+  for (const [name, make] of Object.entries(CALLS))
+    answers.push(`${name}: ${(await answerOf({ name, make }, client)).text}`);
+  return answers;
+}
+
+test("where etcd 3.6 and 3.7 differ, a member answers as the one that it stands in for", async () => {
+  const [older, ourOlder, newer, ourNewer] = await Promise.all([
+    answersOf("etcd", "3.6.0"),
+    answersOf("source", "3.6.0"),
+    answersOf("etcd-3.7", "3.7.0"),
+    answersOf("source-3.7", "3.7.0"),
+  ]);
+  expect(ourOlder).toEqual(older);
+  expect(ourNewer).toEqual(newer);
+  expect(newer.filter((answer) => !older.includes(answer))).toHaveLength(8);
+});
+
+async function lead(cluster: Cluster, member: ClusterMember): Promise<void> {
+  const targetID = await new MembershipDriver(cluster).idOf(member);
+  await expect
+    .poll(async () => (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID }))
+    .toBeDefined();
+  for (const { client, name } of cluster.members) await expect.poll(() => client.put(name, member.name)).toBeDefined();
+}
+
+test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last member, and comes back by a downgrade", async () => {
+  // Every member that joins needs a snapshot.
+  const flags = ["--strict-reconfig-check=false", "--snapshot-count=2", "--snapshot-catchup-entries=1"];
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const driver = new MembershipDriver(cluster);
+  const join = async (server: string): Promise<ClusterMember> => {
+    const member = await driver.add({ isLearner: true, binary: serverBinary(server) });
+    onTestFinished(() => member.kill());
+    await member.logged("applied snapshot");
+    await driver.promote(member);
+    return member;
+  };
+  const first = cluster.member(0);
+  const restart = async (release: string): Promise<void> => {
+    await first.stop();
+    first.start(`--compatibility=${release}`);
+    await first.ready();
+  };
+  await expectVersion(cluster.endpoints, "3.6.0");
+  const [older, newer] = [await join("etcd"), await join("etcd-3.7")];
+  await restart("3.7");
+  for (const member of cluster.members) await lead(cluster, member);
+  expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
+  await expectVersion(cluster.endpoints, "3.6.0");
+
+  await driver.remove(older);
+  await expectVersion(cluster.endpoints, "3.7.0");
+  await join("source-3.7");
+  await expect(restart("3.6")).rejects.toThrow("--compatibility");
+  await restart("3.7");
+
+  await newer.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);
+  await expectVersion(cluster.endpoints, "3.6.0");
+  await restart("3.6");
+  await lead(cluster, first);
+  expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
+});
