@@ -61,6 +61,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     ...client.questions,
     selfId,
     clusterId,
+    comparison: rollback,
     look: () => {
       awareness.look();
     },
@@ -93,10 +94,6 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onJoinedAgain: (id) => {
       raft.forgetProgress(id);
       removals.onJoinedAgain(id);
-    },
-    appliedToRemember: () => rollback.appliedToRemember,
-    onRemembered: (by, applied) => {
-      rollback.onRemembered(by, applied);
     },
     onHangUp: (id) => {
       proposals.hangUp(id);

@@ -1,6 +1,8 @@
+import { crc32c } from "../base/crc32c.ts";
 import { hexId, NO_NODE, type Index, type NodeId } from "../base/ids.ts";
+import type { LogComparison, LogEnd } from "../ports/log-comparison.ts";
 import type { Logger } from "../ports/logger.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import { EntryType, MessageType, type Message } from "../proto/raft-message.ts";
 import { isUpToDate, type EntryId } from "../raft/log.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
@@ -9,11 +11,13 @@ import type { KnownMembers } from "./known-members.ts";
 
 /** Strangers can call themselves by any id. */
 const MAX_WITNESSES = 32;
+/** Of each end of an entry. The id of its request is at one of them. */
+const PRINT_BYTES = 256;
 
 export interface RollbackGuardOptions {
-  readonly raft: Pick<RawNode, "status" | "basicStatus">;
+  readonly raft: Pick<RawNode, "status" | "basicStatus" | "forgetProgress">;
   /** What the WAL has synced. */
-  readonly log: Pick<MemoryStorage, "lastIndex" | "term">;
+  readonly log: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
   readonly logger: Logger;
   readonly members: Pick<KnownMembers, "isRemoved">;
 }
@@ -26,19 +30,20 @@ export interface RollbackGuardOptions {
  * newest log of all, so every voter has to be there. That also lets a cluster come back from copies of different ages. The guard ends
  * once the member has caught up with a leader.
  */
-export class RollbackGuard {
+export class RollbackGuard implements LogComparison {
   readonly #options: RollbackGuardOptions;
   /** Peers that remember a longer log. */
   readonly #witnesses = new Set<NodeId>();
-  /** Where the other voters' logs end, as their requests for votes say. */
+  /** Where the other voters' logs end, as they said when they were met or asked for votes. */
   readonly #ends = new Map<NodeId, EntryId>();
+  #leaderCommit: Index = 0;
 
   constructor(options: RollbackGuardOptions) {
     this.#options = options;
   }
 
   /** An index that this member's log never falls below; 0 while its peers know better. */
-  get appliedToRemember(): Index {
+  appliedToRemember(): Index {
     const { raft, log } = this.#options;
     return this.#isOn ? 0 : Math.min(raft.basicStatus().applied, log.lastIndex());
   }
@@ -48,13 +53,36 @@ export class RollbackGuard {
     return !this.#isOn || this.#otherVoters().length > 0;
   }
 
+  end(): LogEnd {
+    return this.#endAt(this.#options.log.lastIndex());
+  }
+
+  contradicts({ index, term, print }: LogEnd): boolean {
+    const ours = this.#endAt(index);
+    return ours.term === term && ours.print !== print && ours.print !== 0 && print !== 0;
+  }
+
+  onMet(peer: NodeId, end: LogEnd): boolean {
+    const { raft, logger } = this.#options;
+    this.#ends.set(peer, end);
+    const match = raft.status().progress.get(peer)?.match ?? 0;
+    if (end.index >= match) return false;
+    logger.warn("a peer has come back without entries that it had acknowledged, and is sent them again", {
+      "remote-peer-id": hexId(peer),
+      "acknowledged-index": match,
+      "last-index": end.index,
+    });
+    raft.forgetProgress(peer);
+    return true;
+  }
+
   onRemembered(by: NodeId, applied: Index): void {
     const { log, logger, members } = this.#options;
     if (applied <= log.lastIndex() || members.isRemoved(by) || this.#witnesses.size >= MAX_WITNESSES) return;
     if (!this.#isOn) {
       if (this.#hasCaughtUp()) return;
       logger.warn(
-        "this member's data dir is an older copy, without writes that it has acknowledged. Until it has caught up it votes only if all " +
+        "this member's data dir is an older copy, or was emptied: it lacks writes that it has acknowledged. Until it has caught up it votes only if all " +
           "voters run. If some are lost for good, start the member with the newest data with --force-new-cluster",
         { "remote-peer-id": hexId(by), "remembered-index": applied, "last-index": log.lastIndex() },
       );
@@ -63,7 +91,8 @@ export class RollbackGuard {
   }
 
   /** Whether raft must not see a message: a request for a vote, or a vote, that could elect a log that is not the newest. */
-  refuses({ type, from, index, logTerm, reject }: Message): boolean {
+  refuses({ type, from, index, logTerm, commit, reject }: Message): boolean {
+    if (type === MessageType.App) this.#leaderCommit = commit;
     if (!this.#isOn) return false;
     if (type === MessageType.Vote || type === MessageType.PreVote) {
       const end = { index, term: logTerm };
@@ -71,8 +100,7 @@ export class RollbackGuard {
       return !this.#isNewest(end);
     }
     if (reject || (type !== MessageType.VoteResp && type !== MessageType.PreVoteResp)) return false;
-    const { log } = this.#options;
-    return !this.#isNewest({ index: log.lastIndex(), term: log.term(log.lastIndex()) ?? 0 });
+    return !this.#isNewest(this.end());
   }
 
   /** To be called at every tick. */
@@ -82,7 +110,6 @@ export class RollbackGuard {
     // After --force-new-cluster the former members have no say.
     if (!this.#hasCaughtUp() && ![...this.#witnesses].every((id) => members.isRemoved(id))) return;
     this.#witnesses.clear();
-    this.#ends.clear();
     logger.info("this member votes as any other again");
   }
 
@@ -90,11 +117,21 @@ export class RollbackGuard {
     return this.#witnesses.size > 0;
   }
 
-  /** All that earlier leaders committed comes before the present one's entries. One that this member told more ends it (`raft/lost-entries-error`). */
+  /** Only requests have a print: founders may name each other differently in their first entries. */
+  #endAt(index: Index): LogEnd {
+    const { log } = this.#options;
+    const isHeld = index >= log.firstIndex() && index <= log.lastIndex();
+    const entry = isHeld ? log.entries(index, index + 1, Infinity)?.[0] : undefined;
+    const data = entry?.type === EntryType.Normal ? entry.data : undefined;
+    const print = data ? crc32c(data.subarray(-PRINT_BYTES), crc32c(data.subarray(0, PRINT_BYTES))) : 0;
+    return { index, term: log.term(index) ?? 0, print };
+  }
+
+  /** All that earlier leaders committed comes before the present one's entries. */
   #hasCaughtUp(): boolean {
     const { raft, log } = this.#options;
-    const { leader, term, commit } = raft.basicStatus();
-    return leader !== NO_NODE && log.term(commit) === term;
+    const { leader, term, applied } = raft.basicStatus();
+    return leader !== NO_NODE && applied >= this.#leaderCommit && log.term(applied) === term;
   }
 
   #isNewest(end: EntryId): boolean {

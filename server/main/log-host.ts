@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { hexId } from "../base/ids.ts";
 import type { Config } from "../config/config.ts";
@@ -83,7 +82,7 @@ export class LogHost implements LogHome {
       onFailure,
       random: cryptoRandom,
       connect: (handlers, peers) => {
-        const identity = { ...start, log: hexId(start.log), incarnation: randomUUID() };
+        const identity = { ...start, log: hexId(start.log) };
         const network = new PeerNetwork({
           ...identity,
           ...settings,

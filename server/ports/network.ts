@@ -82,6 +82,8 @@ export interface PeerHashKv {
 export interface RemoteMembers {
   readonly clusterId: ClusterId;
   readonly members: readonly RemoteMember[];
+  /** How far the one that answers has applied its log; etcd does not say. */
+  readonly applied?: Index | undefined;
 }
 
 export interface RemoteMember {

@@ -1,5 +1,6 @@
 import type { ClusterId, Index, LeaseId, NodeId, Revision } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
+import type { LogComparison } from "./log-comparison.ts";
 import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMember } from "./network.ts";
 
 /**
@@ -9,11 +10,12 @@ import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMemb
  * "our-disk": this member has lost the one that the peer knew;
  * "outlived": so it has, and the peer's cluster works without it;
  * "unlearned": this member has joined again with an empty disk, and the peer is to hear that first;
+ * "history": their logs have different entries under one index and term;
  * "their-twin": a second process calls as the peer, beside the one at its URLs;
  * "our-twin": this process is such a second one.
  */
 export type DataDifference =
-  "beginning" | "their-disk" | "our-disk" | "outlived" | "unlearned" | "their-twin" | "our-twin";
+  "beginning" | "their-disk" | "our-disk" | "outlived" | "unlearned" | "history" | "their-twin" | "our-twin";
 
 /** A peer that waits for an answer. */
 export interface PeerCaller {
@@ -36,6 +38,7 @@ export interface PeerQuestions {
 export interface PeerHandlers extends PeerQuestions {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
+  readonly comparison: LogComparison;
   /** To be called before it is judged who has been silent for too long: the process may have stood still. */
   look(): void;
   onMessage(message: Message): void;
@@ -51,10 +54,6 @@ export interface PeerHandlers extends PeerQuestions {
   onOtherData(peer: NodeId, difference: DataDifference): void;
   /** A member has joined again with an empty disk, which its cluster can do without. */
   onJoinedAgain(peer: NodeId): void;
-  /** How far this member has applied its log, for its peers to remember; 0: they keep what they have. */
-  appliedToRemember(): Index;
-  /** What a peer remembers of that; told before any of its messages. */
-  onRemembered(by: NodeId, applied: Index): void;
   /** A peer has hung up, which may mean that what it proposed is wanted no more. */
   onHangUp(id: NodeId): void;
   /** Whether there is a leader. */

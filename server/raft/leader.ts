@@ -72,6 +72,8 @@ function handleRejection(raft: RaftState, message: Message, progress: Progress):
 
 function handleAcknowledgement(raft: RaftState, message: Message, progress: Progress): void {
   const { from, index } = message;
+  // Only a member with another history can have committed more than its leader holds.
+  if (index > raft.log.lastIndex) return;
   // A probed follower may acknowledge what is known already: it is found all the same.
   const isNews = progress.maybeUpdate(index) || (progress.match === index && progress.state === "probe");
   if (!isNews) return;

@@ -156,11 +156,13 @@ export class RawNode {
   }
 
   /**
-   * A member's log begins anew: what it has acknowledged does not count any more. Only for one whose acknowledgements nobody needs;
-   * raft itself knows no such thing.
+   * A member's log has been set back: what it has acknowledged does not count any more. Whoever calls this keeps
+   * it from electing a leader without those entries; raft itself knows no such thing.
    */
   forgetProgress(id: NodeId): void {
     this.#raft.tracker.get(id)?.forget();
+    // A heartbeat that waits would name a commit index beyond its log.
+    this.#raft.messages = this.#raft.messages.filter(({ to, type }) => to !== id || type !== MessageType.Heartbeat);
   }
 
   /** How the sending of a snapshot ended; to be called for each one that was sent. */

@@ -42,7 +42,7 @@ export function incompatibility(headers: IncomingHttpHeaders, identity: NetworkI
 
 /** A header's value; several of one name count as their first. */
 export function headerOf(headers: IncomingHttpHeaders, name: string): string | undefined {
-  const value = headers[name];
+  const value = headers[name.toLowerCase()];
   return Array.isArray(value) ? value[0] : value;
 }
 

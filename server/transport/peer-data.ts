@@ -2,28 +2,29 @@ import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { DataDifference } from "../ports/peer-handlers.ts";
 import { headerOf, parseHexId } from "./network-identity.ts";
+import { PeerProcesses, type PeerProcessesOptions } from "./peer-processes.ts";
 
 /** Which logs the other members have; a founder that comes with another one has lost its disk. */
 export interface PeerLogs {
   of(member: NodeId): string | undefined;
+  /** The first one that it was known with. */
+  firstOf(member: NodeId): string | undefined;
   learn(member: NodeId, log: string): void;
   appliedBy(member: NodeId): Index;
   learnApplied(member: NodeId, applied: Index): void;
 }
 
-export interface PeerDataOptions {
+export interface PeerDataOptions extends PeerProcessesOptions {
   readonly selfId: NodeId;
   /** What this member's log began after; undefined if it joined a running cluster, or if that is not known. */
   readonly dataOrigin?: string | undefined;
   /** Tells this member's log from that which it may have had on another disk: 64 bits, hexadecimal. */
   readonly log?: string | undefined;
-  /** Random: tells this process from one that runs on a copy of its data dir. */
-  readonly incarnation?: string | undefined;
   readonly logs?: PeerLogs | undefined;
   /** Whether this member knows a leader, so that its cluster works. */
   readonly isLed: () => boolean;
   readonly onJoinedAgain: (member: NodeId) => void;
-  readonly onRemembered: (by: NodeId, applied: Index) => void;
+  readonly isKnown: (id: NodeId) => boolean;
 }
 
 /** Ours alone: in requests to raft endpoints and in the answers. A log is named with its member: another one may answer at a URL. */
@@ -31,38 +32,39 @@ const ORIGIN = "X-Kvorum-Data-Origin";
 const LOG = "X-Kvorum-Log";
 /** Which log the sender knows of whom it talks to. */
 const KNOWN_LOG = "X-Kvorum-Known-Log";
-/** How far that log was applied. */
+/** The one that it knew first. */
+const FIRST_LOG = "X-Kvorum-First-Log";
+/** How far that member had applied its log, on whichever disk. */
 const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
 const IS_LED = "X-Kvorum-Is-Led";
-const INCARNATION = "X-Kvorum-Incarnation";
-
-/** The HTTP status for a twin. */
-export const TWIN_STATUS = 409;
 
 /**
  * Members compare their data before raft hears of each other. A founder begins with the same entries each time, so raft cannot tell
  * one that began after another snapshot, or that has forgotten on a new disk what it promised.
  */
 export class PeerData {
+  readonly processes: PeerProcesses;
   readonly #options: PeerDataOptions;
   readonly #etcdMembers = new Set<NodeId>();
-  /** The processes that are being heard at the members' own URLs. */
-  readonly #incarnations = new Map<NodeId, string | undefined>();
 
   constructor(options: PeerDataOptions) {
     this.#options = options;
+    this.processes = new PeerProcesses(options);
   }
 
   /** What this member says of its data to a peer. */
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
-    const { selfId, dataOrigin, log, logs, incarnation, isLed } = this.#options;
+    const { selfId, dataOrigin, log, logs, isLed } = this.#options;
     const known = peer === undefined ? undefined : logs?.of(peer);
     return {
       ...(dataOrigin !== undefined && { [ORIGIN]: dataOrigin }),
-      ...(log !== undefined && { [LOG]: named(selfId, log) }),
+      ...(log !== undefined && { [LOG]: named(selfId, log), ...this.processes.headersFor(peer) }),
       ...(peer !== undefined &&
-        known !== undefined && { [KNOWN_LOG]: named(peer, known), [KNOWN_APPLIED]: String(logs?.appliedBy(peer)) }),
-      ...(incarnation !== undefined && { [INCARNATION]: incarnation }),
+        known !== undefined && {
+          [KNOWN_LOG]: named(peer, known),
+          [FIRST_LOG]: logs?.firstOf(peer) ?? known,
+          [KNOWN_APPLIED]: String(logs?.appliedBy(peer)),
+        }),
       ...(isLed() && { [IS_LED]: "true" }),
     };
   }
@@ -73,38 +75,28 @@ export class PeerData {
    */
   differenceIn(headers: IncomingHttpHeaders): DataDifference | undefined {
     const { selfId, dataOrigin, log, logs } = this.#options;
-    const theirOrigin = valueOf(headers, ORIGIN);
+    const theirOrigin = headerOf(headers, ORIGIN);
     if (theirOrigin !== undefined && dataOrigin !== undefined && theirOrigin !== dataOrigin) return "beginning";
     const ours = logIn(headers, KNOWN_LOG);
     if (log !== undefined && ours?.member === selfId && ours.log !== log) {
-      if (dataOrigin === undefined) return "unlearned";
-      return valueOf(headers, IS_LED) === undefined ? "our-disk" : "outlived";
+      if (dataOrigin === undefined || headerOf(headers, FIRST_LOG) === log) return "unlearned";
+      return headerOf(headers, IS_LED) === undefined ? "our-disk" : "outlived";
     }
     const theirs = logIn(headers, LOG);
-    const known = theirs && logs?.of(theirs.member);
-    return theirOrigin !== undefined && known !== undefined && theirs?.log !== known ? "their-disk" : undefined;
+    if (theirOrigin === undefined || !theirs || logs?.of(theirs.member) === undefined) return undefined;
+    // A founder's first disk may come back after a start without it: then it is an older copy.
+    return [logs.of(theirs.member), logs.firstOf(theirs.member)].includes(theirs.log) ? undefined : "their-disk";
   }
 
-  /** The sender of these headers answers at a member's URLs, until the returned function is called. */
-  hear(member: NodeId, headers: IncomingHttpHeaders): () => void {
-    this.#incarnations.set(member, valueOf(headers, INCARNATION));
-    return () => {
-      this.#incarnations.delete(member);
-    };
-  }
-
-  /** Whether a caller is another process than the one that answers at its member's URLs: both would acknowledge and vote as one. */
-  isTwin(member: NodeId, headers: IncomingHttpHeaders): boolean {
-    const heard = this.#incarnations.get(member);
-    return heard !== undefined && heard !== valueOf(headers, INCARNATION);
-  }
-
-  /** Passes on how far the sender of these headers, who may be a stranger, remembers this member to have applied its log. */
-  recall(sender: NodeId, headers: IncomingHttpHeaders): void {
-    const { selfId, log, onRemembered } = this.#options;
-    const known = logIn(headers, KNOWN_LOG);
-    const applied = Number(valueOf(headers, KNOWN_APPLIED));
-    if (known?.member === selfId && known.log === log && Number.isSafeInteger(applied)) onRemembered(sender, applied);
+  /** The same for a peer of this cluster, whose log is then compared with this member's. */
+  meet(peer: NodeId, headers: IncomingHttpHeaders): DataDifference | undefined {
+    const { selfId, comparison, isKnown } = this.#options;
+    const difference = this.differenceIn(headers);
+    if (difference || logIn(headers, LOG)?.member !== peer) return difference;
+    const applied = Number(headerOf(headers, KNOWN_APPLIED));
+    if (logIn(headers, KNOWN_LOG)?.member === selfId && Number.isSafeInteger(applied))
+      comparison.onRemembered(peer, applied);
+    return !isKnown(peer) || this.processes.meet(peer, headers) ? undefined : "history";
   }
 
   learnApplied(member: NodeId, applied: Index): void {
@@ -118,7 +110,7 @@ export class PeerData {
 
   /** Remembers the log of a member that may be heard. */
   learn(member: NodeId, headers: IncomingHttpHeaders): void {
-    const { logs, onJoinedAgain } = this.#options;
+    const { logs, onJoinedAgain, onSetBack } = this.#options;
     const theirs = logIn(headers, LOG);
     if (theirs) this.#etcdMembers.delete(member);
     else this.#etcdMembers.add(member);
@@ -126,12 +118,10 @@ export class PeerData {
     const known = logs.of(member);
     if (known === theirs.log) return;
     logs.learn(member, theirs.log);
-    if (known !== undefined) onJoinedAgain(member);
+    if (known === undefined) return;
+    onSetBack(member);
+    onJoinedAgain(member);
   }
-}
-
-function valueOf(headers: IncomingHttpHeaders, name: string): string | undefined {
-  return headerOf(headers, name.toLowerCase());
 }
 
 function named(member: NodeId, log: string): string {
@@ -139,7 +129,7 @@ function named(member: NodeId, log: string): string {
 }
 
 function logIn(headers: IncomingHttpHeaders, name: string) {
-  const [, id = "", log = ""] = /^([0-9a-f]{1,16}) ([0-9a-f]{1,16})$/.exec(valueOf(headers, name) ?? "") ?? [];
+  const [, id = "", log = ""] = /^([0-9a-f]{1,16}) ([0-9a-f]{1,16})$/.exec(headerOf(headers, name) ?? "") ?? [];
   const member = parseHexId(id);
   return member === undefined ? undefined : { member, log };
 }

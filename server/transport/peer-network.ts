@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { hexId, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -24,8 +25,7 @@ const LINK_HEARTBEAT_MS = 5000 / 3;
 /** Senders that are not members, as far as this member knows: a laggard's newer peers. */
 export const MAX_REMOTES = 32;
 
-export interface PeerNetworkOptions
-  extends NetworkIdentity, Omit<PeerDataOptions, "isLed" | "onJoinedAgain" | "onRemembered"> {
+export interface PeerNetworkOptions extends NetworkIdentity, Pick<PeerDataOptions, "dataOrigin" | "log" | "logs"> {
   readonly handlers: PeerHandlers;
   readonly peers: readonly PeerAddress[];
   readonly clock: Clock;
@@ -62,11 +62,11 @@ export class PeerNetwork implements Network {
     this.data = new PeerData({
       ...options,
       isLed: () => handlers.isLed(),
-      onRemembered: (by, applied) => {
-        handlers.onRemembered(by, applied);
-      },
+      incarnation: randomUUID(),
+      comparison: handlers.comparison,
+      isKnown: (id) => handlers.isKnown(id),
+      onSetBack: (id) => this.#peers.get(id)?.dropQueued(),
       onJoinedAgain: (id) => {
-        this.#peers.get(id)?.dropQueued();
         handlers.onJoinedAgain(id);
       },
     });
@@ -270,7 +270,7 @@ export class PeerNetwork implements Network {
     this.#options.handlers.look();
     for (const peer of this.#peers.values()) {
       peer.checkDeadlines();
-      if (this.#ticks % 2 === 0) peer.heartbeat(this.#options.handlers.appliedToRemember());
+      if (this.#ticks % 2 === 0) peer.heartbeat(this.#options.handlers.comparison.appliedToRemember());
     }
   }
 }

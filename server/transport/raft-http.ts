@@ -1,10 +1,12 @@
+import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type NodeId } from "../base/ids.ts";
+import type { DataDifference } from "../ports/peer-handlers.ts";
 import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { isMethod, readBody, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { headerOf, incompatibility, parseHexId, senderUrls } from "./network-identity.ts";
-import { TWIN_STATUS } from "./peer-data.ts";
+import { TWIN_STATUS } from "./peer-processes.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
@@ -94,7 +96,6 @@ export class RaftHttp {
     const { headers } = exchange.request;
     const from = parseHexId(headerOf(headers, "x-server-from") ?? "");
     exchange.response.setHeader("X-Etcd-Cluster-Id", hexId(identity.clusterId));
-    for (const [name, value] of Object.entries(data.headersFor(from))) exchange.response.setHeader(name, value);
     const reason = incompatibility(headers, identity);
     if (reason !== undefined) {
       logger.warn("rejected request of remote peer", {
@@ -105,15 +106,28 @@ export class RaftHttp {
       sendError(exchange, 412, reason);
       return false;
     }
-    const difference = from !== undefined && data.isTwin(from, headers) ? "their-twin" : data.differenceIn(headers);
+    const difference = this.#differenceTo(from, headers);
+    for (const [name, value] of Object.entries(data.headersFor(from))) exchange.response.setHeader(name, value);
     if (difference === "their-twin")
       sendError(exchange, TWIN_STATUS, "another process answers at the sender's peer URLs");
     else if (difference) sendError(exchange, 412, "it has other data");
     if (from === undefined) return !difference;
-    data.recall(from, headers);
     if (difference) handlers.onOtherData(from, difference);
     else if (handlers.isKnown(from)) data.learn(from, headers);
     return !difference;
+  }
+
+  #differenceTo(from: NodeId | undefined, headers: IncomingHttpHeaders): DataDifference | undefined {
+    const {
+      handlers,
+      network: { data },
+    } = this.#options;
+    if (from === undefined) return data.differenceIn(headers);
+    const difference = data.processes.isTwin(from, headers) ? "their-twin" : data.meet(from, headers);
+    // A removed member is not heard either way, and has to be told that it was removed.
+    return handlers.isRemoved(from) && (difference === "history" || difference === "their-disk")
+      ? undefined
+      : difference;
   }
 
   /** A member that this one does not know yet says where it can be answered. */

@@ -8,7 +8,8 @@ import type { DialGate } from "./dial-gate.ts";
 import { MessageDecoder, MsgAppDecoder } from "./message-codec.ts";
 import { headerOf, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { readAnswer, type PeerClient } from "./peer-client.ts";
-import { TWIN_STATUS, type PeerData } from "./peer-data.ts";
+import type { PeerData } from "./peer-data.ts";
+import { TWIN_STATUS } from "./peer-processes.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { StreamKind } from "./stream-writer.ts";
 import type { UrlPicker } from "./url-picker.ts";
@@ -121,32 +122,32 @@ export class StreamReader {
   #answered(attempt: Attempt, response: IncomingMessage): void {
     attempt.lastHeardMs = this.#options.clock.monotonicMs();
     attempt.isAnswered = true;
-    this.#options.gate.answered();
     // Errors of a response also end it; "close" tells.
     response.on("error", () => undefined);
-    const { data, peerId, onOtherData } = this.#options;
-    const difference = data.differenceIn(response.headers);
-    data.recall(peerId, response.headers);
+    const { data, peerId, gate } = this.#options;
+    // Before the gate lets messages go that the answer may show to be out of date.
+    const difference = this.#meet(response);
+    if (response.statusCode === 200 && !difference) data.learn(peerId, response.headers);
+    gate.answered();
     if (response.statusCode !== 200) this.#refused(attempt, response).catch(() => undefined);
-    else if (difference) {
-      onOtherData(difference);
-      this.#fail(attempt, "it has other data");
-    } else if (headerOf(response.headers, "x-server-version") === undefined)
+    else if (difference) this.#fail(attempt, "it has other data");
+    else if (headerOf(response.headers, "x-server-version") === undefined)
       this.#fail(attempt, "unsupported stream type");
-    else {
-      data.learn(peerId, response.headers);
-      this.#listen(attempt, response);
-    }
+    else this.#listen(attempt, response);
+  }
+
+  /** Passes on what a member of this cluster says of this member and of its own data. */
+  #meet({ statusCode, headers }: IncomingMessage): DataDifference | undefined {
+    const { identity, data, peerId, onRemoved, onOtherData } = this.#options;
+    if (headerOf(headers, "x-etcd-cluster-id") !== hexId(identity.clusterId)) return undefined;
+    // Whether that is so, others have to say, too.
+    if (statusCode === 410) onRemoved();
+    const difference = statusCode === TWIN_STATUS ? "our-twin" : data.meet(peerId, headers);
+    if (difference) onOtherData(difference);
+    return difference;
   }
 
   async #refused(attempt: Attempt, response: IncomingMessage): Promise<void> {
-    const { identity, data, onRemoved, onOtherData } = this.#options;
-    if (headerOf(response.headers, "x-etcd-cluster-id") === hexId(identity.clusterId)) {
-      // Whether that is so, others have to say, too.
-      if (response.statusCode === 410) onRemoved();
-      const difference = response.statusCode === TWIN_STATUS ? "our-twin" : data.differenceIn(response.headers);
-      if (difference) onOtherData(difference);
-    }
     const status = `HTTP status ${String(response.statusCode)}`;
     try {
       const { body } = await readAnswer(response);
@@ -160,7 +161,7 @@ export class StreamReader {
     const { kind, identity, data, peerId, clock, status, gate, onMessages } = this.#options;
     const end = status.streamUp();
     gate.streamBegan();
-    const stopHearing = kind === "message" ? data.hear(peerId, response.headers) : undefined;
+    const stopHearing = kind === "message" ? data.processes.hear(peerId, response.headers) : undefined;
     attempt.end = (reason) => {
       stopHearing?.();
       gate.streamEnded();

@@ -69,7 +69,7 @@ export async function bootstrapNew(
   const { selfId, peers } = identity;
   const founders = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
   const callers = founders.length === 0 && earlyCallers ? await earlyCallers() : [];
-  await refuseSecondBirth(selfId, [...founders, ...callers.map((url) => [url])], calls);
+  await refuseSecondBirth(identity, [...founders, ...callers.map((url) => [url])], calls);
   return identity;
 }
 
@@ -227,14 +227,22 @@ function withIds(cluster: InitialCluster): readonly RemoteMember[] {
 
 /** A member that the others have seen alive once must not begin again with an empty disk. */
 async function refuseSecondBirth(
-  selfId: NodeId,
+  { selfId, clusterId }: MemberIdentity,
   peers: readonly (readonly string[])[],
   calls: PeerCalls,
 ): Promise<void> {
   const answers = await Promise.allSettled(peers.map((peerUrls) => calls.members(peerUrls, PEER_TIMEOUT_MS)));
   for (const answer of answers) {
     if (answer.status === "rejected") continue;
-    const known = answer.value.members.find((member) => member.id === selfId);
+    const { members } = answer.value;
+    const known = members.find((member) => member.id === selfId);
+    // A peer that knows somebody's client URLs has applied all founders.
+    if (!known && answer.value.clusterId === clusterId && members.some(({ clientUrls }) => clientUrls.length > 0)) {
+      throw new BootstrapError(
+        `member ${hexId(selfId)} has been permanently removed from the cluster that these flags once founded: ` +
+          'add it again ("etcdctl member add") and start it with the flags that this prints',
+      );
+    }
     if (known && known.clientUrls.length > 0) {
       throw new BootstrapError(
         `member ${hexId(selfId)} has already been bootstrapped: its data dir is empty but the cluster knows it; ` +

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { hexId, type ClusterId } from "../base/ids.ts";
+import { hexId, type ClusterId, type Index } from "../base/ids.ts";
 import type { PeerAddress } from "../ports/network.ts";
 import { BootstrapError } from "./bootstrap.ts";
 import { writeDurableFile } from "./durable-file.ts";
@@ -15,11 +15,19 @@ const ELECTION_MS = 5000;
 
 type World = Pick<RecoverOptions, "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster">;
 
+interface Forcing {
+  readonly clusterId: ClusterId;
+  /** The members that would be removed. */
+  readonly others: readonly PeerAddress[];
+  /** The last entry that the new cluster would have. */
+  readonly kept: Index;
+}
+
 /**
  * Rejects with a BootstrapError where --force-new-cluster would begin a second history under one cluster id: the flag was left in
- * place after it had done its work, or the other members still have a quorum.
+ * place after it had done its work, or the other members still have a quorum. Also where a member that runs has newer data.
  */
-export async function checkForce(clusterId: ClusterId, others: readonly PeerAddress[], world: World): Promise<void> {
+export async function checkForce({ clusterId, others, kept }: Forcing, world: World): Promise<void> {
   if (others.length === 0) return;
   const { disk, folder, calls, logger } = world;
   const mark = join(folder.member, MARK);
@@ -30,23 +38,32 @@ export async function checkForce(clusterId: ClusterId, others: readonly PeerAddr
     );
   }
   logger.info("--force-new-cluster: checking that the other members have no quorum");
-  const ids = await Promise.all(
-    others.map(({ peerUrls }) =>
-      calls.members(peerUrls, ANSWER_MS).then(
-        (answer) => answer.clusterId,
-        () => undefined,
-      ),
-    ),
+  const answers = await Promise.all(
+    others.map(async (member) => ({
+      ...member,
+      ...(await calls.members(member.peerUrls, ANSWER_MS).catch(() => undefined)),
+    })),
   );
-  const running = others.filter((_, at) => ids[at] === clusterId);
+  const running = answers.filter((answer) => answer.clusterId === clusterId);
   if (running.length === 0) return;
   const [serving] = await readableMembers(running, { wanted: 1, timeoutMs: ELECTION_MS }, world);
-  if (!serving) return;
+  if (serving) {
+    throw new BootstrapError(
+      `--force-new-cluster: the cluster still works (${named(serving)} has a quorum): ` +
+        "start without the flag, or stop the other members first. To make a separate cluster of this data, use " +
+        '"etcdutl snapshot restore DATA-DIR --data-dir NEW"',
+    );
+  }
+  const ahead = running.find(({ applied = 0 }) => applied > kept);
+  if (!ahead) return;
   throw new BootstrapError(
-    `--force-new-cluster: the cluster still works (member ${hexId(serving.id)} at ${serving.peerUrls.join(",")} has a quorum): ` +
-      "start without the flag, or stop the other members first. To make a separate cluster of this data, use " +
-      '"etcdutl snapshot restore DATA-DIR --data-dir NEW"',
+    `--force-new-cluster: ${named(ahead)} has applied the log up to entry ${String(ahead.applied)}, and this one has it up to ` +
+      `${String(kept)}: give the flag to that member instead, or stop it if its writes may be lost`,
   );
+}
+
+function named({ id, peerUrls }: PeerAddress): string {
+  return `member ${hexId(id)} at ${peerUrls.join(",")}`;
 }
 
 /** Records for the next start whether this one had the flag. */

@@ -22,8 +22,8 @@ export interface ForceOptions {
   readonly logger: Logger;
   /** The members as the store has them. */
   readonly members: readonly PeerAddress[];
-  /** Called before anything is written, with the members that would be removed; rejects if they must stay. */
-  readonly check: (others: readonly PeerAddress[]) => Promise<void>;
+  /** Called before anything is written, with the members that would be removed and the last entry that is kept; rejects if that is wrong. */
+  readonly check: (others: readonly PeerAddress[], kept: Index) => Promise<void>;
 }
 
 /**
@@ -49,7 +49,10 @@ export async function forceNewCluster(options: ForceOptions): Promise<RecoveredL
     ),
   ];
   if (changes.length === 0) return log;
-  await options.check([...members.addresses.values()].filter(({ id }) => id !== selfId));
+  await options.check(
+    [...members.addresses.values()].filter(({ id }) => id !== selfId),
+    commit,
+  );
   const { term } = log.hardState;
   const entries = changes.map((entry, position) => ({ ...entry, term, index: commit + 1 + position }));
   const hardState = { ...log.hardState, commit: commit + entries.length };

@@ -5,8 +5,15 @@ import type { Disk } from "../ports/disk.ts";
 import type { Logger } from "../ports/logger.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 
-/** `{"MEMBER": "LOG", …, "applied": {"LOG": INDEX, …}}` */
+/** `{"MEMBER": "LOG", …, "first": {"MEMBER": "LOG", …}, "applied": {"MEMBER": INDEX, …}}` */
 const FILE = "peers.json";
+
+interface KnownLog {
+  readonly log: string;
+  readonly first: string;
+  /** Of the member: a new disk does not take back what was acknowledged. */
+  applied: Index;
+}
 
 /**
  * Which log each of the other members has, as a random number that it got at its first start, and how far it had applied it. A member
@@ -17,7 +24,7 @@ export class KnownLogs {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #logger: Logger;
-  readonly #logs = new Map<string, { readonly log: string; applied: Index }>();
+  readonly #logs = new Map<string, KnownLog>();
   #writing: Promise<void> = Promise.resolve();
   #willWrite = false;
   #isFailing = false;
@@ -34,8 +41,12 @@ export class KnownLogs {
     const known = new KnownLogs(disk, path, logger);
     const content = (await readSmallFile(disk, path)) ?? "{}";
     try {
-      const { applied, ...logs } = JSON.parse(content) as { readonly applied?: Record<string, Index> };
-      for (const [id, log] of Object.entries<string>(logs)) known.#logs.set(id, { log, applied: applied?.[log] ?? 0 });
+      const { first, applied, ...logs } = JSON.parse(content) as {
+        readonly first?: Record<string, string>;
+        readonly applied?: Record<string, Index>;
+      };
+      for (const [id, log] of Object.entries<string>(logs))
+        known.#logs.set(id, { log, first: first?.[id] ?? log, applied: applied?.[id] ?? 0 });
     } catch (error) {
       logger.warn("what is known of the other members' logs cannot be read", { path, error: messageOf(error) });
     }
@@ -46,12 +57,16 @@ export class KnownLogs {
     return this.#logs.get(hexId(member))?.log;
   }
 
+  firstOf(member: NodeId): string | undefined {
+    return this.#logs.get(hexId(member))?.first;
+  }
+
   appliedBy(member: NodeId): Index {
     return this.#logs.get(hexId(member))?.applied ?? 0;
   }
 
   learn(member: NodeId, log: string): void {
-    this.#logs.set(hexId(member), { log, applied: 0 });
+    this.#logs.set(hexId(member), { log, first: this.firstOf(member) ?? log, applied: this.appliedBy(member) });
     this.#save();
   }
 
@@ -71,10 +86,10 @@ export class KnownLogs {
 
   async #write(): Promise<void> {
     this.#willWrite = false;
-    const logs = Object.fromEntries([...this.#logs].map(([id, { log }]) => [id, log]));
-    const applied = Object.fromEntries([...this.#logs.values()].map((known) => [known.log, known.applied]));
+    const all = (field: keyof KnownLog) => Object.fromEntries([...this.#logs].map(([id, known]) => [id, known[field]]));
+    const text = JSON.stringify({ ...all("log"), first: all("first"), applied: all("applied") });
     try {
-      await writeDurableFile(this.#disk, this.#path, `${JSON.stringify({ ...logs, applied })}\n`);
+      await writeDurableFile(this.#disk, this.#path, `${text}\n`);
       this.#isFailing = false;
     } catch (error) {
       if (!this.#isFailing)

@@ -100,7 +100,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
           selfId,
           logger: options.logger,
           members: machine.membership.members,
-          check: (others) => checkForce(clusterId, others, options),
+          check: (others, kept) => checkForce({ clusterId, others, kept }, options),
         })
       : opened.log;
     await removeLeftovers(disk, folder, place.folder);

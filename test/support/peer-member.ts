@@ -40,6 +40,15 @@ export const silentLogger: Logger = {
   error: () => undefined,
 };
 
+/** Has nothing, and minds nothing. */
+export const emptyLog: PeerHandlers["comparison"] = {
+  end: () => ({ index: 0, term: 0, print: 0 }),
+  appliedToRemember: () => 0,
+  onRemembered: () => undefined,
+  contradicts: () => false,
+  onMet: () => false,
+};
+
 /** Handlers that write down what they were told and know everybody. */
 export class RecordingHandlers implements PeerHandlers {
   readonly selfId: NodeId;
@@ -49,6 +58,7 @@ export class RecordingHandlers implements PeerHandlers {
   readonly snapshotsSent: { readonly id: NodeId; readonly isDelivered: boolean }[] = [];
   readonly removedIds = new Set<NodeId>();
   readonly unknownIds = new Set<NodeId>();
+  readonly comparison = emptyLog;
   wasRemoved = false;
   hasHeardOfOtherData = false;
   onSnapshot: PeerHandlers["onSnapshot"] = async (_message, body) => {
@@ -79,10 +89,6 @@ export class RecordingHandlers implements PeerHandlers {
     this.wasRemoved = true;
   }
   onJoinedAgain(): void {}
-  appliedToRemember(): number {
-    return 0;
-  }
-  onRemembered(): void {}
   onHangUp(): void {}
   isLed(): boolean {
     return false;

@@ -1,7 +1,8 @@
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { hashAgreement } from "../../support/hash-agreement.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
 async function created(size: number): Promise<Cluster> {
@@ -16,6 +17,11 @@ async function copy(member: ClusterMember, to: string): Promise<void> {
   await expect.poll(() => readFileSync(`/proc/${String(member.pid)}/status`, "utf8")).toContain("(stopped)");
   cpSync(member.dataDir, to, { recursive: true });
   member.signal("SIGCONT");
+}
+
+function putBack(backup: string, { dataDir }: ClusterMember): void {
+  rmSync(dataDir, { recursive: true });
+  cpSync(backup, dataDir, { recursive: true });
 }
 
 function leastRememberedBy({ dataDir }: ClusterMember): number {
@@ -38,9 +44,12 @@ test("a member on an older copy of its data dir does not help to outvote what it
   await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   await Promise.all([holder.kill(), copied.kill()]);
 
-  rmSync(copied.dataDir, { recursive: true });
-  cpSync(backup, copied.dataDir, { recursive: true });
-  for (const member of [copied, late]) member.start();
+  putBack(backup, copied);
+  late.start();
+  await late.logged("serving peer traffic");
+  copied.start("--force-new-cluster");
+  await expect(copied.ready()).rejects.toThrow("give the flag to that member instead");
+  copied.start();
   await copied.logged("data dir is an older copy");
   await expect(late.ready(3000)).rejects.toThrow("not within");
   await cluster.start();
@@ -62,4 +71,22 @@ test("a copy that runs beside the original is not heard", async () => {
   await expect.poll(() => leader.client.put("with the original", "")).toBeDefined();
   original.signal("SIGSTOP");
   await expect(leader.client.put("with the copy", "", 1000)).rejects.toThrow();
+});
+
+test("a member catches up on an older copy, without its volume, and on that volume again", async () => {
+  const cluster = await created(3);
+  await cluster.start();
+  const leader = await cluster.leader();
+  const member = cluster.members.find((each) => each !== leader)!;
+  const [backup, empty] = [join(cluster.folder, "backup"), join(cluster.folder, "empty")];
+  await copy(member, backup);
+  mkdirSync(empty);
+  for (const disk of [backup, empty, backup]) {
+    await expect.poll(() => member.client.put("key", disk)).toBeDefined();
+    await member.kill();
+    putBack(disk, member);
+    member.start("--initial-cluster-state=existing");
+    await member.ready();
+    expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
+  }
 });

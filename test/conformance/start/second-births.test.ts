@@ -96,6 +96,8 @@ test("the last that holds the data keeps them, apart from the cluster that the o
   await last.ready();
   await last.client.put("rescued", "", 10_000);
   await expectKeys([last], ["old", "rescued"]);
+  wipe(first);
+  await expect(start([first])).rejects.toThrow("removed from the cluster that these flags once founded");
 });
 
 test.each([2, 3])(

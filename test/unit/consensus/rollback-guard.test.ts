@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { RollbackGuard } from "../../../server/consensus/rollback-guard.ts";
+import { MessageType } from "../../../server/proto/raft-message.ts";
+import { makeMessage } from "../../../server/raft/make-message.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
@@ -51,10 +53,10 @@ test.each([
   (_, voters, copies, preVote) => {
     const { group, guards, run } = rolledBack(voters, copies, preVote);
     expect(run([1n])).toEqual([]);
-    expect(guards.get(2n)?.appliedToRemember).toBe(0);
+    expect(guards.get(2n)?.appliedToRemember()).toBe(0);
     expect(run([])).toEqual([1n]);
     for (const id of voters) expect(group.applied.get(id)).toEqual(["acknowledged"]);
-    expect(guards.get(2n)?.appliedToRemember).toBe(4);
+    expect(guards.get(2n)?.appliedToRemember()).toBe(4);
     expect(run([1n])).toHaveLength(voters.length > 2 ? 1 : 0);
   },
 );
@@ -64,4 +66,40 @@ test("a copy of a lone voter does not lead before those who know better are remo
   expect(run([])).toEqual([]);
   removed.add(WITNESS);
   expect(run([])).toEqual([1n]);
+});
+
+test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
+  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
+  expect(run([3n])).toEqual([]);
+  guards.get(2n)?.onMet(3n, { index: 2, term: 2, print: 0 });
+  expect(run([3n])).toEqual([1n]);
+});
+
+test("a copy has not caught up while its leader has committed more", () => {
+  const { group, guards } = rolledBack([1n, 2n], [2n]);
+  const guard = guards.get(2n)!;
+  group.cutOff.clear();
+  group.elect(1n);
+  const told = (commit: number): number => {
+    guard.refuses(makeMessage({ type: MessageType.App, to: 2n, commit }));
+    guard.look();
+    return guard.appliedToRemember();
+  };
+  expect([told(50), told(4)]).toEqual([0, 4]);
+});
+
+test("another request contradicts a log only under the same index and term", () => {
+  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  const end = guard.end();
+  const changes = [{}, { print: 1 }, { print: 0 }, { print: 1, term: 9 }, { print: 1, index: 9 }];
+  expect(changes.map((change) => guard.contradicts({ ...end, ...change }))).toEqual([false, true, false, false, false]);
+});
+
+test("a leader takes back the heartbeat that would end a follower on an older copy", () => {
+  const { group, guards, run } = rolledBack([1n, 2n], [1n]);
+  run([]);
+  group.tick(1n, 1);
+  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { index, term: 2, print: 0 }))).toEqual([false, true]);
+  group.tick(1n, 1);
+  expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
 });

@@ -2,11 +2,12 @@ import { expect, test } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
 import type { DataDifference } from "../../../server/ports/peer-handlers.ts";
 import { PeerData, type PeerDataOptions } from "../../../server/transport/peer-data.ts";
+import { emptyLog } from "../../support/peer-member.ts";
 
 const ONE = 1n;
 const TWO = 2n;
 
-interface Side extends Partial<Omit<PeerDataOptions, "isLed" | "logs" | "onJoinedAgain" | "onRemembered">> {
+interface Side extends Partial<Omit<PeerDataOptions, "isLed" | "logs" | "onJoinedAgain">> {
   /** Whom it knows with which log. */
   readonly knows?: readonly (readonly [NodeId, string])[];
   readonly isLed?: boolean;
@@ -21,11 +22,15 @@ function member(selfId: NodeId, { knows = [], isLed = false, ...side }: Side = {
     selfId,
     dataOrigin: "empty",
     log: `a${String(selfId)}`,
+    incarnation: String(selfId),
+    isKnown: () => true,
+    onSetBack: () => undefined,
+    comparison: { ...emptyLog, onRemembered: (_, applied) => void remembered.push(applied) },
     ...side,
     isLed: () => isLed,
     onJoinedAgain: (id) => void joinedAgain.push(id),
-    onRemembered: (_, applied) => void remembered.push(applied),
     logs: {
+      firstOf: (id) => knows.find(([known]) => known === id)?.[1],
       appliedBy: () => 7,
       learnApplied: () => undefined,
       of: (id) => logs.get(id),
@@ -61,6 +66,19 @@ test.each<[string, Side, Side, DataDifference | undefined, DataDifference | unde
   ["the same, and one has a leader", { ...WITH_OLD_DISK, isLed: true }, {}, "their-disk", "outlived"],
   ["the same, known to a member that joined", { ...WITH_OLD_DISK, ...JOINED }, {}, "their-disk", "our-disk"],
   ["two has lost its disk and joined again", { ...WITH_OLD_DISK, isLed: true }, JOINED, undefined, "unlearned"],
+  [
+    "two is back on its first disk after a start without it",
+    {
+      knows: [
+        [TWO, "a2"],
+        [TWO, "b2"],
+      ],
+      isLed: true,
+    },
+    {},
+    undefined,
+    "unlearned",
+  ],
   ["another member answers than was asked", { knows: [[3n, "a3"]] }, {}, undefined, undefined],
 ])("%s", (_, one, two, oneFinds, twoFinds) => {
   const [first, second] = [member(ONE, one).data, member(TWO, two).data];
@@ -96,10 +114,10 @@ test.each(["", " ", "2", "x a", "2 ", "2 x", "2 a b", "22222222222222222 a", "2 
 
 test.each([
   ["of its log", "a2", [7]],
-  ["not of a log that it had before", "dead", []],
+  ["unless the two do not hear each other", "dead", []],
 ])("a member is told what a peer remembers %s", (_, log, told) => {
   const { data, remembered } = member(TWO);
-  data.recall(ONE, sent(member(ONE, { knows: [[TWO, log]] }).data.headersFor(TWO)));
+  data.meet(ONE, sent(member(ONE, { knows: [[TWO, log]] }).data.headersFor(TWO)));
   expect(remembered).toEqual(told);
 });
 
@@ -108,8 +126,28 @@ test("a second process is a twin only while the first is heard", () => {
   const [first = {}, second = {}] = ["x", "y"].map((incarnation) =>
     sent(member(TWO, { incarnation }).data.headersFor(ONE)),
   );
-  const stop = data.hear(TWO, first);
-  expect([data.isTwin(TWO, first), data.isTwin(TWO, second)]).toEqual([false, true]);
+  const stop = data.processes.hear(TWO, first);
+  expect([data.processes.isTwin(TWO, first), data.processes.isTwin(TWO, second)]).toEqual([false, true]);
   stop();
-  expect(data.isTwin(TWO, second)).toBe(false);
+  expect(data.processes.isTwin(TWO, second)).toBe(false);
+});
+
+test("both sides keep apart when one of them finds two histories, until the other is a new process", () => {
+  let isContradicted = true;
+  const one = member(ONE, { comparison: { ...emptyLog, contradicts: () => isContradicted } }).data;
+  const meet = (two: PeerData) => [one.meet(TWO, sent(two.headersFor(ONE))), two.meet(ONE, sent(one.headersFor(TWO)))];
+  expect(meet(member(TWO).data)).toEqual(["history", "history"]);
+  isContradicted = false;
+  expect(meet(member(TWO).data)).toEqual(["history", "history"]);
+  expect(meet(member(TWO, { incarnation: "next" }).data)).toEqual([undefined, undefined]);
+});
+
+test("the log of each process is held against its acknowledgements once", () => {
+  const setBack: NodeId[] = [];
+  const { data } = member(ONE, {
+    comparison: { ...emptyLog, onMet: () => true },
+    onSetBack: (id) => void setBack.push(id),
+  });
+  for (const incarnation of ["x", "x", "y"]) data.meet(TWO, sent(member(TWO, { incarnation }).data.headersFor(ONE)));
+  expect(setBack).toEqual([TWO, TWO]);
 });
