@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { goBinaries, goModuleSource, type GoModule } from "./go-binaries.ts";
+import { etcdRelease } from "./downloads/released-file.ts";
+import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
 
 /** The etcd that we are held against, and the release whose load generator we use. */
 const ETCD = "v3.6.16";
@@ -11,6 +12,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "etcd",
     require: ["server", "etcdctl", "etcdutl"].map((part) => `go.etcd.io/etcd/${part}/v3@${ETCD}`),
+    released: etcdRelease(ETCD),
     builds: [
       { name: "etcd", path: "go.etcd.io/etcd/server/v3", seconds: 40 },
       { name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
@@ -27,15 +29,26 @@ const MODULES: readonly GoModule[] = [
 const WITH_V2: GoModule = {
   name: "etcd-3.5",
   require: [`go.etcd.io/etcd/server/v3@${ETCD_WITH_V2}`],
+  released: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
   builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3", seconds: 60 }],
 };
 
-/** The folder with etcd, etcdctl, etcdutl and benchmark; builds what is missing from the Go module proxy (a minute or two, once). */
+/** The folder with etcd, etcdctl, etcdutl and benchmark; downloads or builds what is missing, once. */
 export function etcdBinaries(): string {
   return goBinaries(MODULES);
 }
 
-/** etcd 3.5, built if it is missing: with --enable-v2 it is a discovery service of the old kind. */
+/** The same without the load generator, which is in no release and always has to be built. */
+export function releasedEtcdBinaries(): string {
+  return goBinaries(MODULES.filter(({ released }) => released !== undefined));
+}
+
+/** etcdctl alone. */
+export function etcdctlBinary(): string {
+  return goBinary(MODULES, "etcdctl");
+}
+
+/** etcd 3.5: with --enable-v2 it is a discovery service of the old kind. */
 export function etcdWithV2(): string {
   return join(goBinaries([WITH_V2]), "etcd-3.5");
 }

@@ -3,6 +3,8 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFil
 import { basename, join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 import { condaPrograms } from "./conda-programs.ts";
+import type { Released } from "./downloads/released-file.ts";
+import { releasedPrograms } from "./downloads/released-programs.ts";
 
 /** Programs that are built together from the Go module proxy, in a go.mod of their own: the requirements of others would collide. */
 export interface GoModule {
@@ -14,6 +16,8 @@ export interface GoModule {
   readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
+  /** Where their makers publish the same programs. */
+  readonly released?: Released;
   /** Packages of conda-forge that hold the same programs, each as `name=version`. */
   readonly conda?: readonly string[];
   /** Go files of our own, for the package ".". */
@@ -33,8 +37,9 @@ export function binFolder(): string {
   return join(cacheFolder(), "bin");
 }
 
-/** Installs or builds what is missing or of another version; gives the folder of the programs. */
+/** Gets what is missing or of another version: from its release, else from conda-forge, else from source. Gives the folder of the programs. */
 export function goBinaries(modules: readonly GoModule[]): string {
+  for (const module of modules) download(module);
   const waiting = modules
     .map((module) => ({ module, missing: module.builds.filter(({ name }) => isMissing(module, name)) }))
     .filter(({ module, missing }) => missing.length > 0 && !install(module, missing));
@@ -47,6 +52,12 @@ export function goBinaries(modules: readonly GoModule[]): string {
   for (const { module, missing } of waiting) build(module, missing);
   if (waiting.length > 1) console.log(`all built in ${since(startMs)}`);
   return binFolder();
+}
+
+/** The path of one program, for those who need none of the others. */
+export function goBinary(modules: readonly GoModule[], program: string): string {
+  const only = modules.map((module) => ({ ...module, builds: module.builds.filter(({ name }) => name === program) }));
+  return join(goBinaries(only), program);
 }
 
 /** The folder with the sources of one module, fetched if need be. */
@@ -72,19 +83,32 @@ function isMissing(module: GoModule, name: string): boolean {
   return readFileSync(originFile(name), "utf8") !== origin(module);
 }
 
-/** Takes the programs ready-made if that is possible here. */
+function download(module: GoModule): void {
+  const names = module.builds.map(({ name }) => name).filter((name) => isMissing(module, name));
+  if (module.released === undefined || names.length === 0) return;
+  makeFolders();
+  releasedPrograms(module.released, names, (name, path) =>
+    putProgram(module, name, (fresh) => copyFileSync(path, fresh)),
+  );
+}
+
+/** Takes the programs from conda-forge if that is possible here. */
 function install(module: GoModule, missing: readonly GoProgram[]): boolean {
   if (module.conda === undefined) return false;
   const startMs = performance.now();
   const names = missing.map(({ name }) => name);
-  mkdirSync(binFolder(), { recursive: true });
-  mkdirSync(join(cacheFolder(), "go"), { recursive: true });
+  makeFolders();
   const isDone = condaPrograms(module.conda, (folder) => {
     for (const name of names) putProgram(module, name, (fresh) => copyFileSync(join(folder, name), fresh));
   });
   if (!isDone) return false;
   console.log(`${names.join(", ")}: installed from conda-forge in ${since(startMs)}`);
   return true;
+}
+
+function makeFolders(): void {
+  mkdirSync(binFolder(), { recursive: true });
+  mkdirSync(join(cacheFolder(), "go"), { recursive: true });
 }
 
 /** An older Go than this cannot fetch the one that a module asks for, nor say so. */

@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import { etcdBinaries } from "../etcd-binaries.ts";
-import { goBinaries, type GoModule, type GoProgram } from "../go-binaries.ts";
+import { corednsRelease, helmRelease, kubernetesRelease, versitygwRelease } from "../downloads/released-file.ts";
+import { releasedEtcdBinaries } from "../etcd-binaries.ts";
+import { goBinaries, goBinary, type GoModule, type GoProgram } from "../go-binaries.ts";
 
 /** 1.34 is the newest release whose kubelet also runs with cgroup v1, which many sandboxes still have. */
 const KUBERNETES = "v1.34.3";
@@ -21,6 +22,7 @@ const MODULES: readonly GoModule[] = [
     require: [`k8s.io/kubernetes@${KUBERNETES}`],
     staging: `k8s.io/kubernetes@${KUBERNETES}`,
     ldflags: `-s -w -X ${VERSION}.gitVersion=${KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=34`,
+    released: kubernetesRelease(KUBERNETES),
     conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${KUBERNETES.slice(1)}`),
     builds: [
       kubernetes("kube-apiserver", 220),
@@ -34,6 +36,7 @@ const MODULES: readonly GoModule[] = [
   {
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
+    released: corednsRelease(COREDNS),
     // An older one, which knows all that a throwaway cluster asks of it.
     conda: ["coredns=1.8.4"],
     builds: [{ name: "coredns", path: "github.com/coredns/coredns", seconds: 300 }],
@@ -41,12 +44,14 @@ const MODULES: readonly GoModule[] = [
   {
     name: "helm",
     require: [`helm.sh/helm/v3@${HELM}`],
+    released: helmRelease(HELM),
     conda: [`kubernetes-helm=${HELM.slice(1)}`],
     builds: [{ name: "helm", path: "helm.sh/helm/v3/cmd/helm", seconds: 60 }],
   },
   {
     name: "versitygw",
     require: [`github.com/versity/versitygw@${VERSITYGW}`],
+    released: versitygwRelease(VERSITYGW),
     builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
   },
   {
@@ -57,15 +62,20 @@ const MODULES: readonly GoModule[] = [
   },
 ];
 
-/** The folder with Kubernetes' own programs, CoreDNS, Helm, an S3 gateway and etcd; installs or builds what is missing, once. */
+/** The folder with Kubernetes' own programs, CoreDNS, Helm, an S3 gateway and etcd; downloads or builds what is missing, once. */
 export function kubernetesBinaries(): string {
   goBinaries(MODULES);
-  return etcdBinaries();
+  return releasedEtcdBinaries();
 }
 
 /** The program of the S3 gateway alone, for tests that need no Kubernetes. */
 export function s3GatewayBinary(): string {
-  return join(goBinaries(MODULES.filter(({ name }) => name === "versitygw")), "versitygw");
+  return goBinary(MODULES, "versitygw");
+}
+
+/** One of the clients alone, for those who start no Kubernetes. */
+export function clientBinary(name: "helm" | "kubectl"): string {
+  return goBinary(MODULES, name);
 }
 
 if (process.argv[1] === import.meta.filename) console.log(kubernetesBinaries());

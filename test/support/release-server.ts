@@ -1,0 +1,44 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
+import { atEnd } from "./lifetime.ts";
+
+/** A body, a status, or a way to fail: the connection ends or stands still within the body, or nothing comes at all. */
+export type Answer = Uint8Array | number | "cut" | "stall" | "silence";
+/** By `HOST/PATH`, the answers to one request after the other; the last one stays. */
+export type Site = Readonly<Record<string, readonly Answer[]>>;
+
+/** A mirror of releases that redirects each request once, as the real hosts do. It has its own thread, since downloads block theirs. */
+export async function releaseServer(
+  site: Site,
+): Promise<{ readonly url: string; requests(): Promise<readonly string[]> }> {
+  const worker = new Worker(import.meta.filename, { workerData: site, execArgv: [] });
+  atEnd(async () => {
+    await worker.terminate();
+  });
+  const [url] = (await once(worker, "message")) as [string];
+  return { url, requests: async () => (await (await fetch(`${url}/requests`)).json()) as string[] };
+}
+
+function serve(site: Site): void {
+  const requests: string[] = [];
+  const server = createServer(({ url = "" }, response) => {
+    if (url === "/requests") return void response.end(JSON.stringify(requests));
+    if (!url.startsWith("/cdn/")) return void response.writeHead(302, { location: `/cdn${url}` }).end();
+    const path = url.slice("/cdn/".length);
+    const answer = site[path]?.[requests.filter((each) => each === path).length] ?? site[path]?.at(-1) ?? 404;
+    requests.push(path);
+    if (typeof answer === "number") response.writeHead(answer).end();
+    else if (typeof answer === "object") response.end(answer);
+    else if (answer !== "silence")
+      response
+        .writeHead(200, { "content-length": 1000 })
+        .write("the beginning", () => answer === "cut" && response.destroy());
+  });
+  server.listen(0, "127.0.0.1", () =>
+    parentPort?.postMessage(`http://127.0.0.1:${String((server.address() as AddressInfo).port)}`, []),
+  );
+}
+
+if (!isMainThread) serve(workerData as Site);
