@@ -3,7 +3,7 @@ import { DemoError } from "./demo-error.ts";
 import { example, s3Server } from "./manifests.ts";
 import { PortForward } from "./port-forward.ts";
 import { say, type } from "./shell.ts";
-import { findTarget, prepareTarget, type Target, type TargetOptions } from "./target.ts";
+import { prepareTarget, programsOf, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
@@ -33,20 +33,24 @@ export async function runDemo(options: DemoOptions): Promise<void> {
 /** Removes all that the demo has made: clusters first, so that their operator still looks after them. */
 export async function tearDown(options: DemoOptions): Promise<void> {
   if (options.context === undefined) {
-    const { down } = await import("../kubernetes/cluster.ts");
-    await down({ log: console.log });
+    await removeThrowaway(options);
     return;
   }
-  const { kubectl, helm } = await findTarget(options);
+  const { kubectl, helm } = programsOf(options.context);
   await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
   await type(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
   await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
   await type(kubectl, ["delete", "crd", "--selector=", ...CRDS]);
 }
 
-const CRDS = ["etcdclusters", "etcdbackups", "etcdbackupschedules", "etcdbackupstores", "etcdrestores"].map(
-  (plural) => `${plural}.kvorum.io`,
-);
+const CRDS = [
+  "etcdclusters",
+  "etcdbackups",
+  "etcdbackupschedules",
+  "etcdbackupstores",
+  "etcdrestores",
+  "etcdusers",
+].map((plural) => `${plural}.kvorum.io`);
 
 class Demo {
   readonly #target: Target;

@@ -44,7 +44,7 @@ export async function type(
     env: { ...process.env, ...env },
     timeout: COMMAND_LIMIT_MS,
   });
-  child.stdin.end(input ?? "");
+  child.stdin.end(input);
   let output = "";
   let errors = "";
   child.stdout.on("data", (data: Buffer) => {

@@ -1,8 +1,12 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
-import { etcdBinaries } from "../etcd-binaries.ts";
+import { createInterface } from "node:readline/promises";
+import { etcdctlBinary } from "../etcd-binaries.ts";
+import { clientBinary } from "../kubernetes/binaries.ts";
+import { chooseHost, namedHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
+import { kindDown, kindKubeconfig, kindObstacle, kindUp } from "./kind-cluster.ts";
 import { say, type } from "./shell.ts";
 
 /** A program as it is shown and where it is. */
@@ -30,28 +34,60 @@ export interface Target {
 export interface TargetOptions {
   readonly context?: string | undefined;
   readonly image?: string | undefined;
+  readonly on?: string | undefined;
 }
 
 const PUBLIC_S3_IMAGE = "docker.io/versity/versitygw:latest";
 const DEV_IMAGE = "localhost/kvorum:dev";
 
-/** The user's own Kubernetes, or a throwaway one on this machine. */
-export async function prepareTarget({ context, image }: TargetOptions): Promise<Target> {
-  return context === undefined ? throwaway(image) : ofContext(context, image);
+const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
+
+/** The user's own Kubernetes, or a throwaway one. */
+export async function prepareTarget({ context, image, on }: TargetOptions): Promise<Target> {
+  if (context !== undefined) return ofContext(context, image);
+  const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
+  const choice = chooseHost({ wanted: on, kindObstacle: kindObstacle(), isRootOnLinux, isTerminal });
+  const host = choice === "ask" ? await askForHost() : choice;
+  return host === "kind" ? inKind(image) : throwaway(image);
 }
 
-/** The same without starting or building anything. */
-export async function findTarget({ context }: TargetOptions): Promise<Pick<Target, "kubectl" | "helm">> {
-  return context === undefined ? throwawayPrograms() : programsOf(context);
+/** Removes the throwaway Kubernetes wherever it runs, or only where `--on` says. */
+export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
+  const host = namedHost(on);
+  const wasInKind = host !== "machine" && (await kindDown());
+  if (host === "machine" || (host === undefined && isRootOnLinux)) {
+    const { down } = await import("../kubernetes/cluster.ts");
+    await down({ log: console.log });
+  } else if (!wasInKind) console.log("the demo has no cluster in kind; one on this machine is removed by root");
+}
+
+async function askForHost(): Promise<Host> {
+  const terminal = createInterface({ input: process.stdin, output: process.stdout });
+  try {
+    const answer = await terminal.question(
+      "Run Kubernetes in Docker, by kind? If not, it runs right on this machine. [Y/n] ",
+    );
+    return /^\s*n/i.test(answer) ? "machine" : "kind";
+  } catch (error) {
+    throw new DemoError("nothing was started", { cause: error });
+  } finally {
+    terminal.close();
+  }
+}
+
+async function inKind(image: string | undefined): Promise<Target> {
+  say("a throwaway Kubernetes in Docker, by kind");
+  const context = await kindUp();
+  useKubeconfig(kindKubeconfig);
+  return ofContext(context, image);
+}
+
+function useKubeconfig(path: string): void {
+  console.log(`$ export KUBECONFIG=${path.replace(homedir(), "~")}`);
+  process.env["KUBECONFIG"] = path;
 }
 
 async function throwaway(named: string | undefined): Promise<Target> {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) {
-    throw new DemoError(
-      "without --context the demo starts a Kubernetes on this machine, and that needs Linux and root: " +
-        'name one of your own ("npm run demo -- --context NAME"), or run it as root',
-    );
-  }
   say("a throwaway Kubernetes on this machine");
   const { builtImageId, loadImage, loadS3Gateway, up } = await import("../kubernetes/cluster.ts");
   await up({ log: console.log });
@@ -69,8 +105,7 @@ async function throwaway(named: string | undefined): Promise<Target> {
 
 async function throwawayPrograms(): Promise<Pick<Target, "kubectl" | "helm">> {
   const { helmPath, kubeconfigPath, kubectlPath } = await import("../kubernetes/cluster.ts");
-  console.log(`$ export KUBECONFIG=${kubeconfigPath.replace(homedir(), "~")}`);
-  process.env["KUBECONFIG"] = kubeconfigPath;
+  useKubeconfig(kubeconfigPath);
   return {
     kubectl: { shown: "kubectl", path: kubectlPath },
     helm: { shown: "helm", path: helmPath },
@@ -81,21 +116,21 @@ async function ofContext(context: string, image: string | undefined): Promise<Ta
   const programs = programsOf(context);
   const base = { ...programs, etcdctl: etcdctl(), s3Image: PUBLIC_S3_IMAGE };
   if (image !== undefined) return { ...base, image, pullPolicy: "IfNotPresent" };
-  await giveImage(context);
-  return { ...base, image: DEV_IMAGE, pullPolicy: "Never" };
+  return { ...base, image: DEV_IMAGE, imageId: await giveImage(context), pullPolicy: "Never" };
 }
 
-function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
-  const kubectl = required("kubectl", "see https://kubernetes.io/docs/tasks/tools");
-  const helm = required("helm", "see https://helm.sh/docs/intro/install");
+/** The user's own kubectl and Helm, or else ours, for one context. */
+export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
+  const kubectl = { shown: "kubectl", path: onPath("kubectl") ?? clientBinary("kubectl") };
+  const helm = { shown: "helm", path: onPath("helm") ?? clientBinary("helm") };
   return {
     kubectl: { ...kubectl, args: [`--context=${context}`] },
     helm: { ...helm, args: [`--kube-context=${context}`] },
   };
 }
 
-/** Builds the image by docker and loads it into a kind or minikube cluster; others have to pull one. */
-async function giveImage(context: string): Promise<void> {
+/** Builds the image by docker and loads it into a kind or minikube cluster; others have to pull one. Gives its id. */
+async function giveImage(context: string): Promise<string> {
   const kind = /^kind-(.+)$/.exec(context)?.[1];
   if (kind === undefined && !context.startsWith("minikube")) {
     throw new DemoError(
@@ -107,11 +142,12 @@ async function giveImage(context: string): Promise<void> {
   await type(docker, ["build", "--tag", DEV_IMAGE, "."]);
   if (kind !== undefined) await type(required("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind]);
   else await type(required("minikube", ""), ["image", "load", DEV_IMAGE, "--profile", context]);
+  return (await type(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { isQuiet: true })).trim();
 }
 
 function etcdctl(): Program {
   const found = onPath("etcdctl");
-  return { shown: "etcdctl", path: found ?? join(etcdBinaries(), "etcdctl") };
+  return { shown: "etcdctl", path: found ?? etcdctlBinary() };
 }
 
 function required(name: string, advice: string): Program {
