@@ -1,10 +1,12 @@
 # One image for everything Kvorum runs: Node.js, Kvorum and its packages, without a shell, npm or a package manager.
 # BASE needs Node.js 26 as `node` and its `npm` on the PATH; name it with its digest (…@sha256:…) for a build that can be repeated.
 ARG BASE=docker.io/library/node:26-bookworm-slim
+# Where the image's Node.js comes from, if BASE is not to be had for its architecture.
+ARG RUNTIME_BASE=${BASE}
 
-# What runs needs.
+# What runs needs. It is the same for every architecture, and so is what is built: neither is made under emulation.
 # A registry of your own, with its credentials: --secret id=npmrc,src=$HOME/.npmrc; its authority: --secret id=ca,src=FILE
-FROM ${BASE} AS production
+FROM --platform=${BUILDPLATFORM} ${BASE} AS production
 WORKDIR /kvorum
 COPY package.json package-lock.json ./
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
@@ -14,7 +16,9 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     -type f \( -name '*.d.ts' -o -name '*.d.mts' -o -name '*.d.cts' -o -name '*.map' \) -exec rm {} + && \
     rm -rf /var/cache/npm/*
 
-FROM production AS runtime
+FROM --platform=${TARGETPLATFORM} ${RUNTIME_BASE} AS runtime
+WORKDIR /kvorum
+COPY --from=production /kvorum /kvorum
 COPY tools/runtime-root.ts tools/
 RUN node tools/runtime-root.ts /runtime
 

@@ -1,7 +1,10 @@
 import { execFile } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { must } from "../../server/base/assert.ts";
+import { NODE_ARCH, type Architecture } from "../architecture.ts";
+import { repositoryRoot } from "../repository-root.ts";
 import { buildah } from "./buildah.ts";
 import { imageFolder } from "./places.ts";
 
@@ -31,7 +34,7 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   const context = join(imageFolder, "base");
   rmSync(context, { recursive: true, force: true });
   mkdirSync(context, { recursive: true });
-  await Promise.all([debian(join(context, "debian.tar")), npm(context)]);
+  await Promise.all([debian(join(context, "debian.tar")), pack(NPM, context, "npm.tgz")]);
   copyFileSync(process.execPath, join(context, "node"));
   writeFileSync(join(context, "Dockerfile"), DOCKERFILE);
   await buildah("bud", "--quiet", "--tag", BASE_IMAGE, context);
@@ -40,14 +43,39 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   return BASE_IMAGE;
 }
 
-async function debian(archive: string): Promise<void> {
-  await run("mmdebstrap", ["--variant=extract", `--include=${PACKAGES}`, DEBIAN, archive], { timeout: STEP_LIMIT_MS });
+/** The same for another architecture, without npm and with the Node that package.json names for it; gives its name. */
+export async function foreignBaseImage(architecture: Architecture): Promise<string> {
+  const { optionalDependencies } = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
+    readonly optionalDependencies: Readonly<Record<string, string>>;
+  };
+  const node = `node-linux-${NODE_ARCH[architecture]}`;
+  const name = `${BASE_IMAGE}-${architecture}`;
+  const context = mkdtempSync(join(imageFolder, "base-"));
+  try {
+    await debian(join(context, "debian.tar"), `--architectures=${architecture}`);
+    await pack(`${node}@${must(optionalDependencies[node])}`, context, "node.tgz");
+    await run("tar", ["--no-same-owner", "-xzf", "node.tgz", "package/bin/node"], { cwd: context });
+    writeFileSync(
+      join(context, "Dockerfile"),
+      "FROM scratch\nADD debian.tar /\nCOPY package/bin/node /usr/local/bin/node\n",
+    );
+    await buildah("bud", "--quiet", `--platform=linux/${architecture}`, "--tag", name, context);
+    return name;
+  } finally {
+    rmSync(context, { recursive: true, force: true });
+  }
 }
 
-/** npm as it is published: it holds all that it needs. */
-async function npm(folder: string): Promise<void> {
-  const { stdout } = await run("npm", ["pack", "--silent", NPM, "--pack-destination", folder], {
+async function debian(archive: string, ...flags: readonly string[]): Promise<void> {
+  await run("mmdebstrap", ["--variant=extract", `--include=${PACKAGES}`, ...flags, DEBIAN, archive], {
     timeout: STEP_LIMIT_MS,
   });
-  copyFileSync(join(folder, stdout.trim()), join(folder, "npm.tgz"));
+}
+
+/** A package as it is published: those of npm and Node hold all that they need. */
+async function pack(name: string, folder: string, file: string): Promise<void> {
+  const { stdout } = await run("npm", ["pack", "--silent", name, "--pack-destination", folder], {
+    timeout: STEP_LIMIT_MS,
+  });
+  copyFileSync(join(folder, stdout.trim()), join(folder, file));
 }

@@ -34,25 +34,29 @@ async function build({ folder = repositoryRoot, log = console.log }: ImageOption
   const base = await baseImage(log);
   const work = mkdtempSync(join(imageFolder, "kvorum-"));
   try {
-    const npm = await npmSettings();
-    const cache = npm.cache ?? "";
-    await buildah(
-      "bud",
-      "--layers",
-      "--pull-never",
-      `--build-arg=BASE=${base}`,
-      ...npmSecrets(work, npm),
-      // What `npm install` fetched for this checkout is not fetched again; an overlay keeps the user's cache as it is.
-      ...(existsSync(cache) ? [`--volume=${cache}:/var/cache/npm:O`] : []),
-      `--tag=${KVORUM_IMAGE}`,
-      folder,
-    );
+    await buildDockerfile(folder, work, [`--build-arg=BASE=${base}`, `--tag=${KVORUM_IMAGE}`]);
     await writeArchive(work);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
   log(`built ${KVORUM_IMAGE} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
   return archive;
+}
+
+/** Builds a checkout's Dockerfile on base images that are there, with the user's npm settings, which are written to `work`. */
+export async function buildDockerfile(folder: string, work: string, flags: readonly string[]): Promise<void> {
+  const npm = await npmSettings();
+  const cache = npm.cache ?? "";
+  await buildah(
+    "bud",
+    "--layers",
+    "--pull-never",
+    ...npmSecrets(work, npm),
+    // What `npm install` fetched for this checkout is not fetched again; an overlay keeps the user's cache as it is.
+    ...(existsSync(cache) ? [`--volume=${cache}:/var/cache/npm:O`] : []),
+    ...flags,
+    folder,
+  );
 }
 
 /** Which image the tag means since the last build. */

@@ -15,9 +15,11 @@ const PACKAGES = {
   mmdebstrap: "mmdebstrap",
 } as const satisfies Readonly<Record<string, string>>;
 
+type Package = keyof typeof PACKAGES;
+
 /** Installs what is missing if we are root on Debian, else says which command to type. */
-export function requirePackages(): void {
-  const missing = missingPackages();
+export function requirePackages(only?: readonly Package[]): void {
+  const missing = missingPackages().filter((name) => only?.includes(name as Package) ?? true);
   if (missing.length === 0) return;
   const command = `apt-get install --yes --no-install-recommends ${missing.join(" ")}`;
   if (process.getuid?.() !== 0) throw new Error(`Debian packages are missing; type: sudo ${command}`);
