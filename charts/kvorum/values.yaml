@@ -3,7 +3,8 @@ watchNamespaces: []
 
 # One image for the operator, the members and the Jobs of backups.
 image:
-  repository: ghcr.io/kvorum/kvorum
+  # The chart of a release names that release's image. With the chart of a checkout, name one that you have built.
+  repository: localhost/kvorum
   # The chart's appVersion when empty.
   tag: ""
   # sha256:… wins over the tag.

@@ -1,0 +1,76 @@
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { parseAllDocuments } from "yaml";
+import { allCrds, checksums } from "../../../tools/release/release-files.ts";
+import { releaseNotes } from "../../../tools/release/release-notes.ts";
+import { releaseOf } from "../../../tools/release/release.ts";
+import { statedVersions } from "../../../tools/release/stated-versions.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+const REQUEST = { repository: "owner/name", image: "registry.example:5000/team/kvorum" };
+const CHANGELOG = `# Changelog
+
+## 1.2.30 (unreleased)
+
+- later
+
+## 1.2.3
+
+- see [this](docs/a.md)
+  and [that](https://etcd.io)
+  - below
+
+## 1.2.2
+
+- earlier
+`;
+const notesOf = (version: string, isTagged: boolean): string =>
+  releaseNotes(releaseOf(REQUEST, { version }), CHANGELOG, { isTagged });
+
+test("this checkout states one version everywhere, and the changelog has it", () => {
+  const notes = releaseNotes(releaseOf(REQUEST, statedVersions()), readFileSync("CHANGELOG.md", "utf8"), {
+    isTagged: false,
+  });
+  expect(notes).toContain("for amd64 and arm64");
+});
+
+test.each([
+  [{ repository: "name" }, "OWNER/NAME"],
+  [{ image: "registry.example/Team/kvorum" }, "lower case"],
+  [{ image: "registry.example/kvorum:1" }, "without a tag"],
+  [{ tag: "v1.2.4" }, "this checkout is v1.2.3"],
+  [{ architectures: "amd64,s390x" }, "--architectures takes"],
+])("a release with %j is refused", (others, words) => {
+  expect(() => releaseOf({ ...REQUEST, ...others }, { chart: "1.2.3" })).toThrow(words);
+});
+
+test("versions that differ are named", () => {
+  expect(() => releaseOf(REQUEST, { chart: "1.2.3", server: "1.2.2" })).toThrow("chart says 1.2.3, server says 1.2.2");
+});
+
+test("the notes have the version's own section, in whole lines and with links that work from a release's page", () => {
+  const [install, changes] = notesOf("1.2.3", true).split("## Changes\n\n");
+  expect(install).toContain("https://github.com/owner/name/releases/download/v1.2.3/kvorum-1.2.3.tgz");
+  expect(changes).toBe(
+    "- see [this](https://github.com/owner/name/blob/v1.2.3/docs/a.md) and [that](https://etcd.io)\n  - below\n",
+  );
+});
+
+test("a version needs a section, and a tagged one a finished section", () => {
+  expect(() => notesOf("1.2.4", false)).toThrow("says nothing");
+  expect(() => notesOf("1.2.30", true)).toThrow("unreleased");
+  expect(notesOf("1.2.30", false)).toContain("later");
+});
+
+test("one file holds every definition", () => {
+  const kinds = parseAllDocuments(allCrds()).map((document) => document.get("kind"));
+  expect(kinds).toEqual(readdirSync("crds").map(() => "CustomResourceDefinition"));
+});
+
+test("the checksums are what sha256sum prints", () => {
+  const cwd = tempFolder();
+  for (const name of ["a", "b"]) writeFileSync(join(cwd, name), name);
+  expect(checksums(cwd)).toBe(execFileSync("sha256sum", ["a", "b"], { cwd, encoding: "utf8" }));
+});

@@ -1,0 +1,78 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, cpSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Command } from "commander";
+import { oneAtATime } from "./kubernetes/one-at-a-time.ts";
+import { imageSbom } from "./release/image-sbom.ts";
+import { allCrds, checksums, packChart, packClient } from "./release/release-files.ts";
+import { releaseImage, requireImageBuilder } from "./release/release-image.ts";
+import { releaseNotes } from "./release/release-notes.ts";
+import { releaseOf, type ReleaseRequest } from "./release/release.ts";
+import { statedVersions } from "./release/stated-versions.ts";
+import { repositoryRoot } from "./repository-root.ts";
+
+interface Options extends ReleaseRequest {
+  readonly base: string;
+  readonly out: string;
+}
+
+const read = (file: string): string => readFileSync(join(repositoryRoot, file), "utf8");
+
+/** `npm run release`: docs/releases.md. */
+const program = new Command("npm run release --")
+  .description("Makes the files of a release in a folder. Publishes nothing.")
+  .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")
+  .requiredOption("--image <registry/name>", "where the image will be pushed; the chart's default")
+  .option("--tag <tag>", "insist on this version, a finished changelog and no uncommitted changes")
+  .option("--architectures <list>", "amd64, arm64 or both (the default), with a comma")
+  .option(
+    "--base <image>",
+    `the Node.js image, or "local" to make one without a registry`,
+    /^ARG BASE=(.+)$/m.exec(read("Dockerfile"))?.[1],
+  )
+  .option("--out <folder>", "a new or empty folder", "release")
+  .action(makeRelease);
+
+try {
+  await program.parseAsync();
+} catch (error) {
+  console.error((error as Error).message);
+  process.exitCode = 1;
+}
+
+async function makeRelease({ base, out, ...request }: Options): Promise<void> {
+  const release = releaseOf(request, statedVersions());
+  const isTagged = request.tag !== undefined;
+  const notes = releaseNotes(release, read("CHANGELOG.md"), { isTagged });
+  if (isTagged) requireAllCommitted();
+  if (existsSync(out) && readdirSync(out).length > 0)
+    throw new Error(`${out} is not empty: remove it, or pass another --out`);
+  requireImageBuilder(release, base);
+  const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
+  // Gathered apart, so that a build that fails leaves nothing that looks like a release.
+  const folder = join(work, "release");
+  const stem = join(folder, `kvorum-${release.version}`);
+  try {
+    mkdirSync(folder);
+    const runtimes = await oneAtATime("images", () =>
+      releaseImage(release, { base, work, archive: `${stem}.oci.tar` }),
+    );
+    for (const runtime of runtimes) writeFileSync(`${stem}-${runtime.architecture}.spdx.json`, imageSbom(runtime));
+    console.log("the chart and the client …");
+    packChart(release.image, work, folder);
+    packClient(work, folder);
+    writeFileSync(`${stem}-crds.yaml`, allCrds());
+    writeFileSync(join(folder, "NOTES.md"), notes);
+    writeFileSync(join(folder, "SHA256SUMS"), checksums(folder));
+    cpSync(folder, out, { recursive: true });
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+  for (const file of readdirSync(out)) console.log(join(out, file));
+}
+
+function requireAllCommitted(): void {
+  const changes = execFileSync("git", ["status", "--porcelain"], { cwd: repositoryRoot, encoding: "utf8" });
+  if (changes !== "") throw new Error(`a tagged release is made of what is committed, and this is not:\n${changes}`);
+}

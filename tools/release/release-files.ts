@@ -1,0 +1,42 @@
+import { execFileSync } from "node:child_process";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { buildClientPackage } from "../client-package.ts";
+import { fileSha256 } from "../file-sha256.ts";
+import { clientBinary } from "../kubernetes/binaries.ts";
+import { repositoryRoot } from "../repository-root.ts";
+
+/** Writes kvorum-VERSION.tgz: the chart, with the release's image as its default. */
+export function packChart(image: string, work: string, folder: string): void {
+  const chart = join(work, "chart");
+  cpSync(join(repositoryRoot, "charts/kvorum"), chart, { recursive: true });
+  const values = parseDocument(readFileSync(join(chart, "values.yaml"), "utf8"));
+  values.setIn(["image", "repository"], image);
+  writeFileSync(join(chart, "values.yaml"), values.toString());
+  execFileSync(clientBinary("helm"), ["package", chart, "--destination", folder]);
+}
+
+/** Writes kvorum-client-VERSION.tgz, for `npm install` and `npm publish`. */
+export function packClient(work: string, folder: string): void {
+  const client = join(work, "client");
+  buildClientPackage(client);
+  execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: client });
+}
+
+/** All CustomResourceDefinitions as one YAML stream. */
+export function allCrds(): string {
+  const folder = join(repositoryRoot, "crds");
+  return readdirSync(folder)
+    .toSorted()
+    .map((file) => readFileSync(join(folder, file), "utf8"))
+    .join("---\n");
+}
+
+/** What `sha256sum --check` reads, for every file of a folder. */
+export function checksums(folder: string): string {
+  return readdirSync(folder)
+    .toSorted()
+    .map((file) => `${fileSha256(join(folder, file))}  ${file}\n`)
+    .join("");
+}

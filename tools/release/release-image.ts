@@ -1,0 +1,120 @@
+import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { must } from "../../server/base/assert.ts";
+import { NODE_ARCH, ownArchitecture, type Architecture } from "../architecture.ts";
+import { baseImage, foreignBaseImage } from "../kubernetes/base-image.ts";
+import { buildah } from "../kubernetes/buildah.ts";
+import { buildDockerfile } from "../kubernetes/image.ts";
+import { requirePackages } from "../kubernetes/packages.ts";
+import { repositoryRoot } from "../repository-root.ts";
+import type { Release } from "./release.ts";
+
+/** In place of a base image's name: one that is made here of Debian's packages and npm's Node. */
+const LOCAL_BASE = "local";
+const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satisfies Record<Architecture, string>;
+/** Runs in an image: loads its only native module, and tells what it runs on. */
+const PROBE = `require("leveldown");
+JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
+
+/** The versions that the image of one architecture has reported. */
+export interface Runtime {
+  readonly architecture: Architecture;
+  readonly node: string;
+  readonly glibc: string;
+}
+
+/** What the image is built on, a scratch folder, and the file to write. */
+export interface ImagePlaces {
+  readonly base: string;
+  readonly work: string;
+  readonly archive: string;
+}
+
+/** Says what this machine lacks, before anything is built. */
+export function requireImageBuilder({ architectures }: Release, base: string): void {
+  if (process.platform !== "linux" || process.getuid?.() !== 0 || ownArchitecture === undefined)
+    throw new Error("building the image needs root on Linux, amd64 or arm64");
+  for (const architecture of architectures) {
+    if (architecture === ownArchitecture || existsSync(`/proc/sys/fs/binfmt_misc/${EMULATORS[architecture]}`)) continue;
+    throw new Error(
+      `this machine runs no programs for ${architecture}: install qemu-user-static and binfmt-support, or pass --architectures ${ownArchitecture}`,
+    );
+  }
+  requirePackages(base === LOCAL_BASE ? ["buildah", "mmdebstrap"] : ["buildah"]);
+}
+
+/** Builds the image for each architecture, runs its programs, and writes one OCI archive with an index of all. */
+export async function releaseImage(
+  release: Release,
+  { base, work, archive }: ImagePlaces,
+): Promise<readonly Runtime[]> {
+  const ownBase = await baseFor(must(ownArchitecture), base);
+  const index = `localhost/kvorum-index:${randomUUID()}`;
+  const runtimes: Runtime[] = [];
+  await buildah("manifest", "create", index);
+  try {
+    for (const architecture of release.architectures) {
+      console.log(`the image for ${architecture} …`);
+      const name = `localhost/kvorum-release:${architecture}`;
+      await buildDockerfile(repositoryRoot, work, [
+        `--platform=linux/${architecture}`,
+        // buildah 1.28 does not set these by itself.
+        `--build-arg=BUILDPLATFORM=linux/${must(ownArchitecture)}`,
+        `--build-arg=TARGETPLATFORM=linux/${architecture}`,
+        `--build-arg=BASE=${ownBase}`,
+        `--build-arg=RUNTIME_BASE=${architecture === ownArchitecture ? ownBase : await baseFor(architecture, base)}`,
+        ...labels(release),
+        `--tag=${name}`,
+      ]);
+      runtimes.push(await tryImage(name, architecture));
+      await buildah("manifest", "add", index, `containers-storage:${name}`);
+    }
+    await buildah(
+      "manifest",
+      "push",
+      "--all",
+      "--format=oci",
+      index,
+      `oci-archive:${archive}:${release.image}:${release.version}`,
+    );
+    return runtimes;
+  } finally {
+    await buildah("manifest", "rm", index);
+  }
+}
+
+/** Each architecture's base gets a name of its own: in buildah's storage a name means whichever was pulled last. */
+async function baseFor(architecture: Architecture, base: string): Promise<string> {
+  if (base === LOCAL_BASE)
+    return architecture === ownArchitecture ? baseImage(console.log) : foreignBaseImage(architecture);
+  const name = `localhost/kvorum-release-base:${architecture}`;
+  const id = await buildah("pull", "--quiet", "--policy=always", `--platform=linux/${architecture}`, base);
+  await buildah("tag", id.trim(), name);
+  return name;
+}
+
+function labels({ version, repository }: Release): readonly string[] {
+  const revision = execFileSync("git", ["rev-parse", "HEAD"], { cwd: repositoryRoot, encoding: "utf8" }).trim();
+  const values = { version, revision, source: `https://github.com/${repository}`, licenses: "Apache-2.0" };
+  return Object.entries(values).map(([name, value]) => `--label=org.opencontainers.image.${name}=${value}`);
+}
+
+async function tryImage(name: string, architecture: Architecture): Promise<Runtime> {
+  const stated = (await buildah("inspect", "--type=image", "--format={{.OCIv1.Architecture}}", name)).trim();
+  const container = (await buildah("from", "--quiet", "--pull-never", name)).trim();
+  const run = (...command: readonly string[]): Promise<string> => buildah("run", container, "--", ...command);
+  try {
+    const { arch, node, glibc } = JSON.parse(await run("node", "--print", PROBE)) as Record<
+      "arch" | "node" | "glibc",
+      string
+    >;
+    if (stated !== architecture || arch !== NODE_ARCH[architecture])
+      throw new Error(`the image for ${architecture} says that it is for ${stated}, and its Node.js is for ${arch}`);
+    await run("etcd", "--version");
+    await run("kvorum-operator", "--help");
+    return { architecture, node, glibc };
+  } finally {
+    await buildah("rm", container);
+  }
+}

@@ -1,0 +1,39 @@
+import { ARCHITECTURES, type Architecture } from "../architecture.ts";
+
+/** What is released, and where it will be found. */
+export interface Release {
+  readonly version: string;
+  /** OWNER/NAME on GitHub. */
+  readonly repository: string;
+  /** The image's name with its registry and without a tag. */
+  readonly image: string;
+  readonly architectures: readonly Architecture[];
+}
+
+/** What the command line says. */
+export interface ReleaseRequest {
+  readonly repository?: string;
+  readonly image?: string;
+  readonly tag?: string;
+  readonly architectures?: string;
+}
+
+/** Judges a request before anything is built; `versions` has the version that each place in the checkout states. */
+export function releaseOf(request: ReleaseRequest, versions: Readonly<Record<string, string>>): Release {
+  const { repository = "", image = "", tag } = request;
+  if (!/^[\w-]+\/[\w.-]+$/.test(repository)) throw new Error("name the repository on GitHub: --repository OWNER/NAME");
+  if (!/^[a-z\d.-]+(?::\d+)?(?:\/[a-z\d][a-z\d._-]*)+$/.test(image))
+    throw new Error("name the image, in lower case and without a tag: --image REGISTRY/NAME");
+  const [version, ...others] = new Set(Object.values(versions));
+  if (version === undefined || others.length > 0) {
+    const places = Object.entries(versions).map(([place, stated]) => `${place} says ${stated}`);
+    throw new Error(`the versions differ: ${places.join(", ")}`);
+  }
+  if (tag !== undefined && tag !== `v${version}`)
+    throw new Error(`the tag is ${tag}, but this checkout is v${version}`);
+  const wanted = new Set(request.architectures?.split(",") ?? ARCHITECTURES);
+  const architectures = ARCHITECTURES.filter((each) => wanted.has(each));
+  if (architectures.length < wanted.size)
+    throw new Error(`--architectures takes ${ARCHITECTURES.join(",")} or one of them`);
+  return { version, repository, image, architectures };
+}
