@@ -3,10 +3,12 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
+import { imageSbom } from "../../../tools/release/image-sbom.ts";
 import { allCrds, checksums } from "../../../tools/release/release-files.ts";
 import { releaseNotes } from "../../../tools/release/release-notes.ts";
 import { releaseOf } from "../../../tools/release/release.ts";
 import { statedVersions } from "../../../tools/release/stated-versions.ts";
+import type { Spdx } from "../../../tools/sbom.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const REQUEST = { repository: "owner/name", image: "registry.example:5000/team/kvorum" };
@@ -62,6 +64,17 @@ test("a version needs a section, and a tagged one a finished section", () => {
   expect(() => notesOf("1.2.4", false)).toThrow("says nothing");
   expect(() => notesOf("1.2.30", true)).toThrow("unreleased");
   expect(notesOf("1.2.30", false)).toContain("later");
+});
+
+test("the SBOM has Node.js and every dependency, also those that development tools share, and none of these tools", () => {
+  const { packages, creationInfo } = JSON.parse(
+    imageSbom({ architecture: "arm64", node: "26.0.0", glibc: "2.36" }),
+  ) as Spdx;
+  const { dependencies } = JSON.parse(readFileSync("package.json", "utf8")) as { readonly dependencies: object };
+  const names = packages.map(({ name }) => name);
+  expect(names).toEqual(expect.arrayContaining(["kvorum", "node", ...Object.keys(dependencies)]));
+  expect(names).not.toContain("vitest");
+  expect(creationInfo.created).toMatch(/:\d\dZ$/);
 });
 
 test("one file holds every definition", () => {

@@ -1,0 +1,54 @@
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { repositoryRoot } from "./repository-root.ts";
+
+const SBOM_BYTES_MAX = 64 << 20;
+
+/** The parts of an SPDX document that are read or changed here. */
+export interface Spdx {
+  readonly name: string;
+  readonly creationInfo: { readonly created: string };
+  readonly documentDescribes: readonly [string];
+  readonly packages: readonly { readonly SPDXID: string; readonly name: string; readonly versionInfo: string }[];
+  readonly relationships: readonly { readonly spdxElementId: string; readonly relatedSpdxElement: string }[];
+}
+
+interface Locked {
+  readonly name?: string;
+  readonly version: string;
+  readonly dev?: true;
+  readonly optional?: true;
+  readonly devOptional?: true;
+}
+
+/** `npm run sbom`: the npm packages of the image. npm's own `--omit=dev` also drops those that a development tool uses as well. */
+export function sbom(): Spdx {
+  const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: SBOM_BYTES_MAX } as const;
+  const flags = ["--package-lock-only", "--sbom-format=spdx", "--include=dev", "--include=optional"];
+  const all = JSON.parse(execFileSync("npm", ["sbom", ...flags], options)) as Spdx;
+  const shipped = shippedPackages();
+  const packages = all.packages.filter(({ name, versionInfo }) => shipped.has(`${name}@${versionInfo}`));
+  const ids = new Set(["SPDXRef-DOCUMENT", ...packages.map(({ SPDXID }) => SPDXID)]);
+  return {
+    ...all,
+    // SPDX allows no fraction of a second.
+    creationInfo: { ...all.creationInfo, created: all.creationInfo.created.replace(/\.\d+Z$/, "Z") },
+    packages,
+    relationships: all.relationships.filter((each) => ids.has(each.spdxElementId) && ids.has(each.relatedSpdxElement)),
+  };
+}
+
+/** What `npm ci --omit=dev --omit=optional` installs, each as `name@version`. */
+function shippedPackages(): ReadonlySet<string> {
+  const lock = JSON.parse(readFileSync(join(repositoryRoot, "package-lock.json"), "utf8")) as {
+    readonly packages: Readonly<Record<string, Locked>>;
+  };
+  return new Set(
+    Object.entries(lock.packages)
+      .filter(([, { dev, optional, devOptional }]) => (dev ?? optional ?? devOptional) === undefined)
+      .map(([path, { name = path.split("node_modules/").at(-1) ?? "", version }]) => `${name}@${version}`),
+  );
+}
+
+if (process.argv[1] === import.meta.filename) console.log(JSON.stringify(sbom(), undefined, 2));
