@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { cacheFolder } from "./cache-folder.ts";
-import { etcd37, etcdBinaries, etcdSource, etcdWithV2 } from "./etcd-binaries.ts";
+import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "./etcd-binaries.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { parseSkipList, skipRegex, type Skipped } from "./skip-list.ts";
 import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
@@ -67,7 +67,7 @@ function run(suite: Suite): number {
     stdio: "inherit",
     env: {
       ...process.env,
-      ...(suite === "common-3.7" ? { SUITE: "common", VERSION: "v3.7.4" } : { SUITE: suite }),
+      ...(suite === "common-3.7" ? { SUITE: "common", VERSION: NEWER_ETCD } : { SUITE: suite }),
       WORK: work,
       LOG: log,
       ...(skip !== undefined && { SKIP: skip }),

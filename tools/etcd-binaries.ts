@@ -5,6 +5,8 @@ import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binari
 /** The etcd that we are held against, and the release whose load generator we use. */
 const ETCD = "v3.6.16";
 const BENCHMARK = "v3.6.8";
+/** What `--compatibility=3.7` is held against. */
+export const NEWER_ETCD = "v3.7.4";
 /** The last release that serves etcd's v2 API. */
 const ETCD_WITH_V2 = "v3.5.35";
 
@@ -55,7 +57,8 @@ export function etcdWithV2(): string {
 
 const ETCD_3_7: GoModule = {
   name: "etcd-3.7",
-  require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@v3.7.4`),
+  require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@${NEWER_ETCD}`),
+  released: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
   builds: [
     { name: "etcd-3.7", path: "go.etcd.io/etcd/server/v3", seconds: 50 },
     { name: "etcdctl-3.7", path: "go.etcd.io/etcd/etcdctl/v3", seconds: 8 },
@@ -64,7 +67,7 @@ const ETCD_3_7: GoModule = {
 
 /** A program of etcd 3.7. */
 export function etcd37(name: "etcd" | "etcdctl"): string {
-  return join(goBinaries([ETCD_3_7]), `${name}-3.7`);
+  return goBinary([ETCD_3_7], `${name}-3.7`);
 }
 
 /** The folder with the sources of etcd's root module, where its sample of a configuration file is. */
