@@ -5,7 +5,7 @@ import { FoundVersions } from "./found-versions.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
 import { answerRange, type RangeAnswer } from "./range-answer.ts";
-import { limitOf, readRevision, stripOf, type RangeFrame, type RangeView } from "./range-plan.ts";
+import { arrangeOf, limitOf, readRevision, sorted, stripOf, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /** Bytes of records in one piece, unless one alone has more: many clients take no message above 4 MiB. */
@@ -14,12 +14,12 @@ const PIECE_BYTES = 1024 * 1024;
 /**
  * A range in pieces, all at one revision, in the order of the keys. Only the versions of one slice of the index are held at a time. The
  * last piece says what is known in the end: header, `more` and `count`. Whoever reads them holds a pin from the first to the last.
+ * A sort target orders each piece by itself, as in etcd; unlike there, no key is lost by that.
  */
 export class RangePieces {
   readonly #view: RangeView;
   readonly #cache: RecordCache;
-  readonly #strip: RangeFrame["strip"];
-  readonly #isCountOnly: boolean;
+  readonly #request: RangeRequest;
   readonly #startRevision: Revision;
   /** What is planned and has not gone out is in `versions`. */
   readonly #found: FoundVersions;
@@ -32,8 +32,7 @@ export class RangePieces {
     view.noteRange();
     this.#view = view;
     this.#cache = cache;
-    this.#strip = stripOf(view, request);
-    this.#isCountOnly = request.countOnly;
+    this.#request = request;
     this.#startRevision = view.currentRevision;
     const revision = readRevision(view, Number(request.revision));
     this.#found = new FoundVersions(revision, request.countOnly ? 0 : limitOf(request));
@@ -55,13 +54,14 @@ export class RangePieces {
       this.#rest = found.visit(this.#view.index, this.#rest);
       if (this.#rest) yield;
     }
-    const needs = this.#cut();
+    const request = this.#request;
+    const needs = yield* sorted(this.#cut(), request);
     this.#sent += needs.length;
     this.#isOver = found.versions.length === 0 && !this.#rest;
     const header = this.#isOver ? revisionHeader(this.#startRevision) : undefined;
     const count = this.#isOver ? found.count : 0;
-    const more = count > this.#sent && !this.#isCountOnly;
-    const frame = { header, more, count, strip: this.#strip, arrange: undefined };
+    const more = count > this.#sent && !request.countOnly;
+    const frame = { header, more, count, strip: stripOf(this.#view, request), arrange: arrangeOf(request) };
     return yield* answerRange(this.#cache, { needs, frame });
   }
 

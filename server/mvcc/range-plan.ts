@@ -81,6 +81,11 @@ export function stripOf(view: RangeView, { keysOnly, sortTarget }: RangeRequest)
   return view.compatibility.keysOnlyHasLease || sortTarget === SortTarget.VALUE ? withoutValue : withoutValueAndLease;
 }
 
+/** What a range that is sorted by value does to its records. */
+export function arrangeOf(request: RangeRequest): RangeFrame["arrange"] {
+  return request.sortTarget === SortTarget.VALUE ? (records) => byValue(records, request, limitOf(request)) : undefined;
+}
+
 /** How many keys may go out. */
 export function limitOf({ limit }: RangeRequest): number {
   return limit > 0n ? Number(limit) : Infinity;
@@ -110,7 +115,7 @@ function* planOf(
     count,
     strip,
     more,
-    arrange: isByValue ? (records) => byValue(records, request, limit) : undefined,
+    arrange: arrangeOf(request),
   };
   return { needs, frame };
 }
@@ -121,7 +126,8 @@ function filterOf(request: RangeRequest): (version: KeyVersion) => boolean {
 }
 
 /** The index gives keys in ascending order; by any other target than the key NONE means ascending, too. */
-function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
+/** In the order that a request asks for, as far as that needs no values. */
+export function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
   const isDescending = request.sortOrder === SortOrder.DESCEND;
   const by = (field: (version: KeyVersion) => number): Slices<readonly KeyVersion[]> =>
     sortInSlices(found, (a, b) => (isDescending ? field(b) - field(a) : field(a) - field(b)));
