@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
+import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
 import { DEFAULT_QUOTA_BYTES } from "../node/node-options.ts";
@@ -136,7 +137,7 @@ async function snapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotRe
   const startMs = node.clock.monotonicMs();
   // Before the snapshot is taken, as etcd reads it.
   const version = node.machine.storageVersion.row ?? "";
-  const taken = await node.takeSnapshot(() => !call.isCancelled);
+  const taken = await node.takeSnapshot(must(call.taker, "a client asks"), () => !call.isCancelled);
   try {
     const hash = createHash("sha256");
     let remaining = taken.sizeBytes;

@@ -2,6 +2,8 @@
 export interface AnswerTaker {
   /** Where it is; clients of one host share what one may hold. */
   readonly host: string;
+  /** The same object for all calls of one connection. */
+  readonly connection: object;
   /** Much of what it was sent already still waits for it. */
   readonly isBehind: boolean;
   /** In how many forms its answers are held at a time. */

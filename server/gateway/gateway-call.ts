@@ -13,6 +13,7 @@ const METADATA_PREFIX = "grpc-metadata-";
 /** A call that came over HTTP. */
 export class GatewayCall implements CallContext, AnswerTaker {
   readonly host: string;
+  readonly connection: object;
   /** There is one answer at a time on a connection. */
   readonly isBehind = false;
   /** Records and message are claimed by themselves; JSON and its bytes come on top. */
@@ -27,6 +28,7 @@ export class GatewayCall implements CallContext, AnswerTaker {
   constructor(headers: IncomingHttpHeaders, socket: Pick<Socket, "remoteAddress">, hangUp: () => void) {
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
+    this.connection = socket;
     this.#hangUp = hangUp;
   }
 

@@ -50,6 +50,7 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
     const lines = new AnswerLines(method, exchange);
     const stream: StreamCall<unknown, unknown> = {
       requests: decoded(method, exchange.requests, options),
+      taker: call,
       send: (message) => lines.send(message),
       drained: () => lines.drained(),
       metadata: (key) => call.metadata(key),

@@ -75,6 +75,10 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     return this.caller.host;
   }
 
+  get connection(): object {
+    return this.caller;
+  }
+
   get isBehind(): boolean {
     return this.caller.session.streams.sender.waitingBytes > MAX_UNCOUNTED_BYTES;
   }

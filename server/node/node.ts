@@ -23,6 +23,7 @@ import type { Asker } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import type { ReadGate } from "../consensus/read-gate.ts";
 import type { Replica } from "../volume/replica.ts";
+import type { SnapshotReader } from "../replica/snapshot-slots.ts";
 import type { SnapshotSource, TakenSnapshot } from "../replica/snapshot-source.ts";
 import type { HeldReads, StoreReader } from "../replica/store-reader.ts";
 import type { WatchHandle, Watchers, WatchSink } from "../replica/watchers.ts";
@@ -205,8 +206,8 @@ export class Node {
   }
 
   /** The whole state as a database file; the caller releases it. */
-  takeSnapshot(isWanted: () => boolean): Promise<TakenSnapshot> {
-    return this.#parts.snapshots.takeForClient(isWanted);
+  takeSnapshot(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
+    return this.#parts.snapshots.takeForClient(reader, isWanted);
   }
 
   defragment(): Promise<void> {

@@ -1,5 +1,4 @@
 import { DomainError } from "../base/domain-error.ts";
-import { Fifo } from "../base/fifo.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../backend/buckets.ts";
 import type { StoreScan } from "../backend/store.ts";
 import type { AppliedPosition } from "../backend/write-buffer.ts";
@@ -12,13 +11,12 @@ import type { SnapshotRow } from "../snapshot/snapshot-file.ts";
 import { NodeTallies } from "./node-tallies.ts";
 import type { Pins } from "./pins.ts";
 import type { Replica } from "../volume/replica.ts";
+import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { Turns } from "./turns.ts";
 
 /** Rows read from the store in one turn of the event loop. */
 const SLICE_BYTES = 256 * 1024;
-/** Databases that clients read at a time; others wait for their turn. Followers do not queue behind clients. */
-export const MAX_CLIENT_SNAPSHOTS = 4;
 /**
  * A view may be as old as this, and older by the time that its bytes take at the least speed: while it is read LevelDB
  * keeps every row that it shows, and the folder of a store that a newer one has replaced stays.
@@ -51,23 +49,16 @@ export interface SnapshotSourceOptions {
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #tallies: NodeTallies;
-  #forClients = 0;
-  readonly #waiting = new Fifo<() => void>();
+  readonly #slots = new SnapshotSlots();
 
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
     this.#tallies = options.tallies ?? new NodeTallies();
   }
 
-  /** For a client, which waits while `MAX_CLIENT_SNAPSHOTS` are read. Fault: canceled, once it is not wanted any more. */
-  async takeForClient(isWanted: () => boolean): Promise<TakenSnapshot> {
-    if (this.#forClients >= MAX_CLIENT_SNAPSHOTS) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    else this.#forClients++;
-    const leave = (): void => {
-      const next = this.#waiting.take();
-      if (next) next();
-      else this.#forClients--;
-    };
+  /** For a client, which waits for its turn. Fault: canceled, once it is not wanted any more. */
+  async takeForClient(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
+    const leave = await this.#slots.take(reader);
     try {
       const taken = await this.take(isWanted);
       return { ...taken, release: () => taken.release().finally(leave) };

@@ -6,6 +6,7 @@ import { ManualClock } from "../../support/manual-clock.ts";
 
 /** A client that takes its answer when it is told to. */
 class Client implements AnswerTaker {
+  readonly connection = {};
   readonly isBehind = false;
   readonly forms: number;
   readonly host: string;

@@ -3,7 +3,8 @@ import { DomainError } from "../../../server/base/domain-error.ts";
 import { MemoryStore } from "../../../server/backend/memory-store.ts";
 import { Pins } from "../../../server/replica/pins.ts";
 import type { Replica } from "../../../server/volume/replica.ts";
-import { MAX_CLIENT_SNAPSHOTS, SnapshotSource, type TakenSnapshot } from "../../../server/replica/snapshot-source.ts";
+import { MAX_CLIENT_SNAPSHOTS } from "../../../server/replica/snapshot-slots.ts";
+import { SnapshotSource, type TakenSnapshot } from "../../../server/replica/snapshot-source.ts";
 import { StoreFlusher } from "../../../server/replica/store-flusher.ts";
 import { Turns } from "../../../server/replica/turns.ts";
 import type { Logger } from "../../../server/ports/logger.ts";
@@ -14,6 +15,8 @@ import { gather } from "../../support/snapshot-rows.ts";
 import { TestMachine } from "../../support/test-machine.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+let hosts = 0;
+const newReader = () => ({ host: String(hosts++), connection: {}, onOver: () => {} });
 const wanted = (): boolean => true;
 
 async function bytesOf(taken: TakenSnapshot): Promise<Buffer> {
@@ -49,7 +52,7 @@ describe("a database on its way", () => {
   });
 
   async function sendTo(isWanted: () => boolean): Promise<void> {
-    const taken = await source.takeForClient(isWanted);
+    const taken = await source.takeForClient(newReader(), isWanted);
     try {
       await bytesOf(taken);
     } finally {
@@ -84,9 +87,11 @@ describe("a database on its way", () => {
   });
 
   test("waits while as many as may are read by clients, and a follower's does not", async () => {
-    const running = await Promise.all(Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(wanted)));
+    const running = await Promise.all(
+      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), wanted)),
+    );
     let isTaken = false;
-    const next = source.takeForClient(wanted).then((taken) => {
+    const next = source.takeForClient(newReader(), wanted).then((taken) => {
       isTaken = true;
       return taken;
     });
@@ -95,7 +100,7 @@ describe("a database on its way", () => {
     await running[0]?.release();
     await (await next).release();
     for (const taken of running.slice(1)) await taken.release();
-    await (await source.takeForClient(wanted)).release();
+    await (await source.takeForClient(newReader(), wanted)).release();
     expect(views.count).toBe(0);
   });
 

@@ -47,7 +47,7 @@ test("a read is given up with whoever asked for it, and pins nothing any more", 
 function takerThat(isBehind: boolean) {
   const over = Promise.withResolvers<void>();
   const onOver = (run: () => void): void => void over.promise.then(run);
-  return { host: "a", forms: 1, isBehind, onOver, giveUp: over.resolve };
+  return { host: "a", connection: {}, forms: 1, isBehind, onOver, giveUp: over.resolve };
 }
 
 test("a read for a client that is behind begins when there is room, whatever was compacted meanwhile; one that is done does not wait", async () => {
