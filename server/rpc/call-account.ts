@@ -1,0 +1,110 @@
+import { assert } from "../base/assert.ts";
+import type { CallMemory } from "../base/call-memory.ts";
+import { LEAST_SHARE_BYTES, type ClientMemory, type RoomWaiter } from "./client-memory.ts";
+import type { ConnectionAccount } from "./connection-account.ts";
+import type { BoundMethod } from "./service.ts";
+
+/** What an open call takes besides its headers and messages, roughly. */
+export const UNARY_CALL_BYTES = 4 * 1024;
+export const STREAM_BYTES = 12 * 1024;
+
+/** The size of an answer is known only once it is encoded, so the largest one that its method has given stands in for it. */
+const largestAnswers = new WeakMap<BoundMethod, number>();
+
+/** One call's part of its connection's account. The transport closes it. */
+export class CallAccount implements CallMemory {
+  readonly #memory: ClientMemory;
+  readonly #connection: ConnectionAccount;
+  #keptBytes = 0;
+  #owedBytes = 0;
+  #reservedBytes = 0;
+  #waiter: RoomWaiter | undefined;
+  #isClosed = false;
+
+  constructor(memory: ClientMemory, connection: ConnectionAccount) {
+    this.#memory = memory;
+    this.#connection = connection;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.#connection.isClosed;
+  }
+
+  keep(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#keptBytes += bytes;
+    this.#connection.add(bytes, 0);
+  }
+
+  owe(bytes: number): void {
+    const counted = Math.min(bytes, this.#memory.maxCountedBytes - this.#owedBytes);
+    this.#owedBytes += counted;
+    this.keep(counted);
+  }
+
+  hasRoom(bytes: number): boolean {
+    return !this.isClosed && this.#memory.hasRoom(this.#connection, bytes);
+  }
+
+  waitForRoom(bytes: number): Promise<void> {
+    assert(!this.#waiter, "a call makes one answer at a time");
+    if (this.#isClosed) return Promise.resolve();
+    this.reserve(0);
+    return new Promise((resolve) => {
+      const admit = (): void => {
+        this.#waiter = undefined;
+        this.reserve(bytes);
+        resolve();
+      };
+      this.#waiter = { host: this.#connection.link.host, connection: this.#connection, bytes, admit };
+      this.#memory.enqueue(this.#waiter);
+    });
+  }
+
+  reserve(bytes: number): void {
+    if (this.#isClosed) return;
+    const counted = Math.min(bytes, this.#memory.maxCountedBytes);
+    this.#connection.add(0, counted - this.#reservedBytes);
+    this.#reservedBytes = counted;
+  }
+
+  /**
+   * What a unary call waits for before it is handled. KV's handlers read and encode their answers themselves, so they need
+   * room for a small one first; large ones wait in `replica/answer-room`.
+   */
+  roomToHandle(method: BoundMethod): Promise<void> | undefined {
+    return isOfKv(method) ? this.#take(LEAST_SHARE_BYTES) : undefined;
+  }
+
+  /** The other services wait before their answers are encoded: a call for a lock must not hold room for hours. */
+  roomToEncode(method: BoundMethod): Promise<void> | undefined {
+    return isOfKv(method) ? undefined : this.#take(largestAnswers.get(method) ?? 0);
+  }
+
+  /** The answer of a unary call has been encoded; the transport counts it from now on. */
+  onEncoded(method: BoundMethod, bytes: number): void {
+    if (bytes > LEAST_SHARE_BYTES) largestAnswers.set(method, Math.max(bytes, largestAnswers.get(method) ?? 0));
+    this.keep(-this.#owedBytes);
+    this.#owedBytes = 0;
+    this.reserve(0);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#connection.add(-this.#keptBytes, -this.#reservedBytes);
+    if (!this.#waiter) return;
+    this.#memory.waiting.delete(this.#waiter);
+    this.#waiter.admit();
+  }
+
+  #take(bytes: number): Promise<void> | undefined {
+    if (!this.hasRoom(bytes)) return this.waitForRoom(bytes);
+    this.reserve(bytes);
+    return undefined;
+  }
+}
+
+function isOfKv({ service }: BoundMethod): boolean {
+  return service === "etcdserverpb.KV";
+}
