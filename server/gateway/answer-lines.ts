@@ -1,5 +1,6 @@
 import type { BoundMethod } from "../rpc/service.ts";
 import { answerJson } from "./json-codec.ts";
+import type { JsonAsker } from "./json-thread.ts";
 
 /** Whoever takes the lines. */
 interface LineSink {
@@ -11,17 +12,19 @@ interface LineSink {
 export class AnswerLines {
   readonly #method: BoundMethod;
   readonly #sink: LineSink;
+  readonly #asker: JsonAsker | undefined;
   /** Resolves when the last answer that had to wait is on its way; undefined: none waits. */
   #last: Promise<void> | undefined;
 
-  constructor(method: BoundMethod, sink: LineSink) {
+  constructor(method: BoundMethod, sink: LineSink, asker?: JsonAsker) {
+    this.#asker = asker;
     this.#method = method;
     this.#sink = sink;
   }
 
   /** False: wait for `drained` before the next one. */
   send(message: unknown): boolean {
-    const json = answerJson(this.#method, message);
+    const json = answerJson(this.#method, message, this.#asker);
     if (typeof json === "string" && !this.#last) return this.#sink.send(lineOf(json));
     const last = this.#sendAfter(this.#last, json);
     this.#last = last;

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import type { AnswerTaker } from "../base/answer-taker.ts";
+import { STREAM_BYTES, type CallAccount } from "../rpc/call-account.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { timeoutMsOf } from "../rpc/timeout-header.ts";
 
@@ -14,6 +15,7 @@ const METADATA_PREFIX = "grpc-metadata-";
 export class GatewayCall implements CallContext, AnswerTaker {
   readonly host: string;
   readonly connection: object;
+  readonly memory: CallAccount;
   /** There is one answer at a time on a connection. */
   readonly isBehind = false;
   /** Records and message are claimed by themselves; JSON and its bytes come on top. */
@@ -25,7 +27,14 @@ export class GatewayCall implements CallContext, AnswerTaker {
   #isOver = false;
   readonly #hangUp: () => void;
 
-  constructor(headers: IncomingHttpHeaders, socket: Pick<Socket, "remoteAddress">, hangUp: () => void) {
+  constructor(
+    headers: IncomingHttpHeaders,
+    socket: Pick<Socket, "remoteAddress">,
+    memory: CallAccount,
+    hangUp: () => void,
+  ) {
+    this.memory = memory;
+    memory.keep(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
     this.connection = socket;
@@ -48,6 +57,7 @@ export class GatewayCall implements CallContext, AnswerTaker {
   /** The client has taken its answer, or has gone. */
   end(): void {
     this.#isOver = true;
+    this.memory.close();
     for (const run of this.#onOver.splice(0)) run();
   }
 

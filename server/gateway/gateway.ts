@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -13,6 +14,8 @@ import { acceptWebSocket, headersOfWebSocket, type WebSocketConnection } from ".
 const ANSWERED = { "Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc" } as const;
 const NOT_FOUND = { code: Code.NOT_FOUND, message: "Not Found" } as const;
 const WRONG_METHOD = { code: Code.UNIMPLEMENTED, message: "Method Not Allowed" } as const;
+/** The most that frames a piece of a body: the head of a chunk, or of a WebSocket message. */
+const FRAMING_BYTES = 32;
 
 /** Every method by JSON over HTTP, under `/v3/`; streams also over WebSockets. The methods do not know it. */
 export class Gateway {
@@ -36,7 +39,8 @@ export class Gateway {
     const method = this.#methods.get(pathOf(request));
     if (!method) return sendStatus(response, NOT_FOUND);
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
-    const call = new GatewayCall(request.headers, request.socket, () => void response.destroy());
+    const memory = this.#options.accounts.openCall(request.socket);
+    const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
       call.end();
@@ -44,7 +48,7 @@ export class Gateway {
     request.setEncoding("utf8");
     const exchange: JsonExchange = {
       call,
-      requests: jsonTexts(textOf(request), this.#options.maxReceiveBytes),
+      requests: this.#requests(textOf(request), request.socket, call),
       send: (line) => {
         if (!response.headersSent) response.writeHead(200, ANSWERED);
         return response.write(line);
@@ -63,10 +67,23 @@ export class Gateway {
       socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
       return;
     }
-    const call = new GatewayCall(headersOfWebSocket(request), request.socket, () => void socket.destroy());
+    const memory = this.#options.accounts.openCall(request.socket);
+    const call = new GatewayCall(headersOfWebSocket(request), request.socket, memory, () => void socket.destroy());
     this.#options.guard.run({ name: `WebSocket ${method.path}`, fail: () => connection.close() }, () =>
-      this.#converse(method, connection, call),
+      this.#converse(method, connection, request.socket, call),
     );
+  }
+
+  /** The requests in a body. What is read of it moves from the socket's account to the call's. */
+  #requests(body: AsyncIterable<string>, socket: Socket, call: GatewayCall): AsyncIterable<string> {
+    const { accounts, maxReceiveBytes } = this.#options;
+    async function* pieces(): AsyncGenerator<string> {
+      for await (const piece of body) {
+        accounts.onParsed(socket, piece.length + FRAMING_BYTES);
+        yield piece;
+      }
+    }
+    return jsonTexts(pieces(), maxReceiveBytes, call.memory);
   }
 
   async #unary(
@@ -101,14 +118,19 @@ export class Gateway {
     }
   }
 
-  async #converse(method: BoundMethod, connection: WebSocketConnection, call: GatewayCall): Promise<void> {
+  async #converse(
+    method: BoundMethod,
+    connection: WebSocketConnection,
+    socket: Socket,
+    call: GatewayCall,
+  ): Promise<void> {
     connection.onClose(() => {
       call.cancel();
       call.end();
     });
     const exchange: JsonExchange = {
       call,
-      requests: jsonTexts(connection.texts, this.#options.maxReceiveBytes),
+      requests: this.#requests(connection.texts, socket, call),
       send: (line) => connection.send(line.trimEnd()),
       drained: () => connection.drained(),
     };

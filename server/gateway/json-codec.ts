@@ -3,7 +3,7 @@ import type { BoundMethod } from "../rpc/service.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { bytesOfJson, jsonOfBytes } from "./json-messages.ts";
-import { JsonThread } from "./json-thread.ts";
+import { JsonThread, type JsonAsker } from "./json-thread.ts";
 
 /** Characters of JSON, or bytes of an answer, that are translated in this thread: it takes a few milliseconds. */
 const MAX_HERE = 16 * 1024;
@@ -15,9 +15,14 @@ const WAITS_FROM = 1024;
 const thread = new JsonThread();
 
 /** The request that a JSON text says. Fault: there is none in it, or it is too large. */
-export async function decodeRequest({ input, decode }: BoundMethod, text: string, maxBytes: number): Promise<unknown> {
+export async function decodeRequest(
+  { input, decode }: BoundMethod,
+  text: string,
+  maxBytes: number,
+  asker?: JsonAsker,
+): Promise<unknown> {
   if (text.length >= WAITS_FROM && text.length <= MAX_HERE) await roomInTurn();
-  const bytes = text.length <= MAX_HERE ? parse(input, text) : await parseElsewhere(input.typeName, text);
+  const bytes = text.length <= MAX_HERE ? parse(input, text) : await parseElsewhere(input.typeName, text, asker);
   if (bytes.length > maxBytes) {
     const sizes = `${String(bytes.length)} vs. ${String(maxBytes)}`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, `grpc: received message larger than max (${sizes})`);
@@ -26,9 +31,13 @@ export async function decodeRequest({ input, decode }: BoundMethod, text: string
 }
 
 /** An answer as JSON. It goes by way of its bytes, some answers are nothing else, and is free to be changed at once. */
-export function answerJson({ output, encode }: BoundMethod, response: unknown): string | Promise<string> {
-  const bytes = encode(response);
-  if (bytes.length > MAX_HERE) return jsonElsewhere(output.typeName, bytes);
+export function answerJson(method: BoundMethod, response: unknown, asker?: JsonAsker): string | Promise<string> {
+  return encodedJson(method, method.encode(response), asker);
+}
+
+/** The same for an answer that is encoded already. */
+export function encodedJson({ output }: BoundMethod, bytes: Uint8Array, asker?: JsonAsker): string | Promise<string> {
+  if (bytes.length > MAX_HERE) return jsonElsewhere(output.typeName, bytes, asker);
   return bytes.length < WAITS_FROM ? jsonOfBytes(output, bytes) : roomInTurn().then(() => jsonOfBytes(output, bytes));
 }
 
@@ -40,15 +49,15 @@ function parse(input: BoundMethod["input"], text: string): Uint8Array {
   }
 }
 
-async function parseElsewhere(typeName: string, text: string): Promise<Uint8Array> {
-  const result = await thread.translate({ typeName, content: text });
+async function parseElsewhere(typeName: string, text: string, asker?: JsonAsker): Promise<Uint8Array> {
+  const result = await thread.translate({ typeName, content: text }, asker);
   if ("failure" in result) throw unreadable(result.failure);
   return result.content as Uint8Array;
 }
 
-async function jsonElsewhere(typeName: string, content: Uint8Array): Promise<string> {
+async function jsonElsewhere(typeName: string, content: Uint8Array, asker?: JsonAsker): Promise<string> {
   if (content.length > MAX_AS_JSON) throw new RpcError(Code.RESOURCE_EXHAUSTED, "the answer is too large for JSON");
-  const result = await thread.translate({ typeName, content });
+  const result = await thread.translate({ typeName, content }, asker);
   if ("failure" in result) throw new Error(result.failure);
   return result.content as string;
 }

@@ -1,12 +1,15 @@
+import type { Socket } from "node:net";
+import { DomainError } from "../base/domain-error.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { CallAccount } from "../rpc/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import { Code, RpcError, type Status } from "../rpc/status.ts";
 import type { GatewayCall } from "./gateway-call.ts";
 import { nextTurn } from "../ports/pause.ts";
 import { AnswerLines } from "./answer-lines.ts";
-import { answerJson, decodeRequest } from "./json-codec.ts";
+import { decodeRequest, encodedJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 
 /** Characters of requests that a stream may bring into one turn of the event loop: a packet may hold thousands of small ones. */
@@ -26,6 +29,11 @@ export interface JsonExchange {
 
 export interface JsonCallOptions {
   readonly maxReceiveBytes: number;
+  /** Where the memory that clients hold is counted (`grpc/socket-accounts`). */
+  readonly accounts: {
+    openCall(socket: Socket): CallAccount;
+    onParsed(socket: Socket, bytes: number): void;
+  };
   readonly guard: ClientGuard;
   readonly clock: Clock;
   readonly onCallStart?: ((method: BoundMethod, clientVersion: string | undefined) => void) | undefined;
@@ -38,8 +46,20 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 /** The answer to a unary call as JSON text. Rejects with an RpcError. */
 export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
   return withStatus(method, exchange.call, options, async () => {
-    const request = await decodeRequest(method, await firstOf(exchange.requests), options.maxReceiveBytes);
-    return answerJson(method, await method.handle(request, exchange.call));
+    const { call } = exchange;
+    const { memory } = call;
+    const request = await decodeRequest(method, await firstOf(exchange.requests), options.maxReceiveBytes, call);
+    await memory.roomToHandle(method);
+    requireOpen(memory);
+    const response = await method.handle(request, call);
+    // No pause if there is room: this answer has to be counted before the next one asks.
+    const room = memory.roomToEncode(method);
+    if (room) await room;
+    requireOpen(memory);
+    const bytes = method.encode(response);
+    memory.onEncoded(method, bytes.length);
+    memory.reserve(bytes.length * call.forms);
+    return encodedJson(method, bytes, call);
   });
 }
 
@@ -47,9 +67,9 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
   return withStatus(method, exchange.call, options, async () => {
     const { call } = exchange;
-    const lines = new AnswerLines(method, exchange);
+    const lines = new AnswerLines(method, exchange, call);
     const stream: StreamCall<unknown, unknown> = {
-      requests: decoded(method, exchange.requests, options),
+      requests: decoded(method, exchange, options),
       taker: call,
       send: (message) => lines.send(message),
       drained: () => lines.drained(),
@@ -72,6 +92,10 @@ export function errorLine(status: Status): string {
   return `{"error":${statusJson(status)}}`;
 }
 
+function requireOpen(memory: CallAccount): void {
+  if (memory.isClosed) throw new DomainError("canceled");
+}
+
 /** A client that says nothing means the empty request. */
 async function firstOf(texts: AsyncIterable<string>): Promise<string> {
   for await (const text of texts) return text;
@@ -81,17 +105,17 @@ async function firstOf(texts: AsyncIterable<string>): Promise<string> {
 /** A bidirectional stream is told of no request that cannot be read, nor of anything behind it: so does grpc-gateway. */
 async function* decoded(
   method: StreamMethod,
-  texts: AsyncIterable<string>,
+  { requests: texts, call }: JsonExchange,
   { maxReceiveBytes, clock }: JsonCallOptions,
 ): AsyncGenerator<unknown> {
   if (method.kind === "server_streaming") {
-    yield await decodeRequest(method, await firstOf(texts), maxReceiveBytes);
+    yield await decodeRequest(method, await firstOf(texts), maxReceiveBytes, call);
     return;
   }
   let left = MAX_A_TURN;
   try {
     for await (const text of texts) {
-      yield await decodeRequest(method, text, maxReceiveBytes);
+      yield await decodeRequest(method, text, maxReceiveBytes, call);
       left -= text.length + REQUEST_COST;
       if (left > 0) continue;
       await nextTurn(clock);

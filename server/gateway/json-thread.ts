@@ -1,5 +1,6 @@
 import { Worker } from "node:worker_threads";
 import { must } from "../base/assert.ts";
+import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";
 
 /** The same module is TypeScript in the repository and JavaScript when built. */
@@ -17,7 +18,13 @@ export interface JsonJob {
 /** It in the other form, or why there is none. */
 export type JsonResult = { readonly content: string | Uint8Array } | { readonly failure: string };
 
+/** Whom a job is for. */
+export interface JsonAsker {
+  readonly isCancelled: boolean;
+}
+
 interface Waiting {
+  readonly asker: JsonAsker | undefined;
   readonly job: JsonJob;
   readonly answer: PromiseWithResolvers<JsonResult>;
   /** Whose is the earliest is next. */
@@ -26,6 +33,9 @@ interface Waiting {
 
 /** How long a job may have to wait for others, for each byte or character: about fifty times as long as it takes itself. */
 const PATIENCE_MS = 1 / 1000;
+
+/** Each time so many bytes have been queued, the jobs of clients that have gone are thrown out. */
+const SWEEP_BYTES = 16 * 1024 * 1024;
 
 /**
  * Translates large messages from and to JSON in a thread of its own, one after the other: 8 MB of JSON may take seconds. Who has
@@ -36,12 +46,26 @@ export class JsonThread {
   #worker: Worker | undefined;
   readonly #waiting = new Heap<Waiting>((a, b) => a.dueMs < b.dueMs);
   #current: Waiting | undefined;
+  #unsweptBytes = 0;
 
-  translate(job: JsonJob): Promise<JsonResult> {
+  /** Fault: canceled, possibly, if the asker leaves while the job waits. */
+  translate(job: JsonJob, asker?: JsonAsker): Promise<JsonResult> {
     const answer = Promise.withResolvers<JsonResult>();
-    this.#waiting.push({ job, answer, dueMs: performance.now() + job.content.length * PATIENCE_MS });
+    this.#waiting.push({ job, asker, answer, dueMs: performance.now() + job.content.length * PATIENCE_MS });
+    this.#unsweptBytes += job.content.length;
+    if (this.#unsweptBytes >= SWEEP_BYTES) this.#sweep();
     this.#next();
     return answer.promise;
+  }
+
+  #sweep(): void {
+    this.#unsweptBytes = 0;
+    const wanted: Waiting[] = [];
+    for (let next = this.#waiting.pop(); next; next = this.#waiting.pop()) {
+      if (next.asker?.isCancelled === true) next.answer.reject(new DomainError("canceled"));
+      else wanted.push(next);
+    }
+    for (const waiting of wanted) this.#waiting.push(waiting);
   }
 
   #next(): void {

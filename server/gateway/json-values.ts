@@ -1,6 +1,7 @@
 import { Code, RpcError } from "../rpc/status.ts";
 
 const SPACES: ReadonlySet<string> = new Set(" \t\r\n");
+const QUOTE_OR_ESCAPE = /["\\]/g;
 
 /**
  * Splits a text that arrives in pieces into the JSON values that stand in it one after the other, with or without
@@ -21,10 +22,16 @@ export class JsonValues {
     this.#maxLength = maxLength;
   }
 
+  /** Characters of the value that has begun. */
+  get length(): number {
+    return this.#length;
+  }
+
   /** More of the text; the values that are complete now. Fault: a value is too long. */
   *push(piece: string): Generator<string> {
     let start = 0;
     for (let position = 0; position < piece.length; position++) {
+      if (this.#isInString && !this.#isEscaped) position = skipPlain(piece, position);
       const character = piece.charAt(position);
       if (this.#length === 0 && start === position && SPACES.has(character)) {
         start++;
@@ -74,4 +81,10 @@ export class JsonValues {
     this.#parts.push(text);
     this.#length += text.length;
   }
+}
+
+/** Where the next character stands that matters within a string, or else the last one. Values are megabytes of base64. */
+function skipPlain(piece: string, from: number): number {
+  QUOTE_OR_ESCAPE.lastIndex = from;
+  return (QUOTE_OR_ESCAPE.test(piece) ? QUOTE_OR_ESCAPE.lastIndex : piece.length) - 1;
 }

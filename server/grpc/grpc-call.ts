@@ -2,6 +2,7 @@ import type { AnswerTaker } from "../base/answer-taker.ts";
 import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
+import type { CallAccount } from "../rpc/call-account.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext } from "../rpc/service.ts";
 import { Code, type Status } from "../rpc/status.ts";
@@ -32,6 +33,7 @@ export interface Calling {
 /** What unary calls and streams have in common: who calls, until when, and how it ends. */
 export abstract class GrpcCall implements CallContext, AnswerTaker {
   readonly forms = 1;
+  readonly memory: CallAccount;
   isCancelled = false;
   protected readonly caller: Caller;
   protected readonly stream: HandledStream;
@@ -47,7 +49,9 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
 
   protected abstract readonly method: BoundMethod;
 
-  constructor({ caller, stream, headers, timeoutMs }: Calling) {
+  /** `ownBytes`: what a call of its kind takes while it is open. */
+  constructor({ caller, stream, headers, timeoutMs }: Calling, ownBytes: number) {
+    this.memory = caller.session.openCall(ownBytes + headers.size);
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
@@ -111,6 +115,8 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
 
   #beOver(): void {
     this.#isOver = true;
+    // A call that is broken off stays in memory until its last answers have left.
+    if (this.stream.waitingBytes === 0) this.memory.close();
     const waiting = this.#onOver ?? [];
     this.#onOver = undefined;
     for (const run of waiting) run();
@@ -139,9 +145,10 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
 
   /** Sends a message, unless nobody wants it any more. */
   protected answer(message: unknown): void {
-    if (this.isCancelled || this.#isEnded) return;
+    if (this.isCancelled || this.#isEnded || this.memory.isClosed) return;
     const { session, options } = this.caller;
     const bytes = this.method.encode(message);
+    if (this.method.kind === "unary") this.memory.onEncoded(this.method, bytes.length);
     options.onSent?.(this.method, bytes.length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
     this.#hasBegunAnswer = true;

@@ -11,6 +11,7 @@ import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { Http2Session } from "./http2-session.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
 
@@ -25,14 +26,20 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   #commonName: string | undefined;
   #isCommonNameKnown = false;
 
-  constructor(socket: Socket, calls: CallTable, options: GrpcServerOptions, limits: ConnectionLimits) {
+  constructor(
+    socket: Socket,
+    calls: CallTable,
+    options: GrpcServerOptions,
+    limits: ConnectionLimits,
+    accounts: SocketAccounts,
+  ) {
     this.options = options;
     // A socket that is closed does not know it any more.
     this.host = socket.remoteAddress ?? "";
     this.#calls = calls;
     const work = { name: `connection from ${remoteOf(socket)}`, fail: () => void socket.destroy() };
     this.guarded = (task) => options.guard.run(work, task);
-    this.session = new Http2Session(socket, limits, this, this.guarded);
+    this.session = new Http2Session(socket, limits, this, this.guarded, accounts);
   }
 
   peerCommonName(): string | undefined {

@@ -2,6 +2,7 @@ import type { RequestListener } from "node:http";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import type { Code } from "../rpc/status.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** How a transport is set up and whom it tells about what. */
 export interface GrpcServerOptions {
@@ -14,6 +15,8 @@ export interface GrpcServerOptions {
   readonly minPingIntervalMs?: number;
   /** Answers HTTP/2 requests that are no calls; without it they are refused as such. */
   readonly onPlainRequest?: RequestListener;
+  /** Where the memory that clients hold is counted; without it there is no limit. */
+  readonly accounts?: SocketAccounts | undefined;
   /** Told of bugs; each call is work of its own. */
   readonly guard: ClientGuard;
   /** `clientVersion` is what the client says of itself, if it does. */

@@ -6,6 +6,7 @@ import { after, every, type RunningTimer } from "../timers/after.ts";
 import { CallTable } from "./call-request.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 import type { GrpcServerOptions } from "./grpc-server-options.ts";
+import { SocketAccounts } from "./socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes, which etcd's port has with TLS. */
 const MAX_HEADER_LIST_BYTES = 1024 * 1024;
@@ -18,6 +19,7 @@ export class GrpcServer {
   readonly #limits: ConnectionLimits;
   /** With TLS, one port for calls and HTTP is served by Go's HTTP server in etcd, which judges no pings. */
   readonly #tlsLimits: ConnectionLimits;
+  readonly #accounts: SocketAccounts;
   readonly #calls: CallTable;
   readonly #connections = new Set<GrpcConnection>();
   /** Runs while there are connections. */
@@ -27,6 +29,7 @@ export class GrpcServer {
 
   constructor(methods: readonly BoundMethod[], options: GrpcServerOptions) {
     this.#options = options;
+    this.#accounts = options.accounts ?? new SocketAccounts();
     this.#calls = new CallTable(methods);
     this.#limits = {
       maxConcurrentStreams: options.maxConcurrentStreams,
@@ -46,7 +49,7 @@ export class GrpcServer {
       return;
     }
     const limits = socket instanceof TLSSocket && this.#options.onPlainRequest ? this.#tlsLimits : this.#limits;
-    const connection = new GrpcConnection(socket, this.#calls, this.#options, limits);
+    const connection = new GrpcConnection(socket, this.#calls, this.#options, limits, this.#accounts);
     this.#connections.add(connection);
     this.#ticks ??= every(1000, () => this.#tick());
     socket.on("error", ignore);

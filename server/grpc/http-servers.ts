@@ -1,8 +1,10 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
 import { guardRequests, type HttpAnswer } from "./guarded-requests.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
@@ -24,7 +26,7 @@ export function watchDeadlines(server: HttpServer): void {
 }
 
 /** Plain HTTP as Go's server takes it: connections may idle for as long as they like, and lines may end in LF alone. */
-export function httpServers(guard: ClientGuard, answer: HttpAnswer): HttpServers {
+export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: SocketAccounts): HttpServers {
   const handler = guardRequests(guard, answer);
   const http1 = createServer(
     {
@@ -40,8 +42,10 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer): HttpServers
   );
   http1.maxHeadersCount = 0;
   watchDeadlines(http1);
+  if (accounts) countBuffers(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,
+    accounts,
     onPlainRequest: handler,
     maxReceiveBytes: 0,
     maxConcurrentStreams: MAX_CONCURRENT_STREAMS,
@@ -49,4 +53,10 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer): HttpServers
     keepaliveTimeoutMs: Infinity,
   });
   return { handler, http1, http2 };
+}
+
+/** Input counts from when it is read until its request has been answered. */
+function countBuffers(server: HttpServer, accounts: SocketAccounts): void {
+  server.on("connection", (socket: Socket) => accounts.pollHttp1(socket));
+  server.on("request", ({ socket }, response) => response.once("close", () => accounts.onParsed(socket, Infinity)));
 }

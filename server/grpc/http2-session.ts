@@ -2,7 +2,11 @@ import type { Socket } from "node:net";
 import { Connection, type ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import type { Streams } from "../http2/streams.ts";
+import { CallAccount } from "../rpc/call-account.ts";
+import type { ClientMemory } from "../rpc/client-memory.ts";
+import type { ConnectionAccount } from "../rpc/connection-account.ts";
 import { after } from "../timers/after.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
 const MAX_EVENTS_A_TURN = 64;
@@ -19,6 +23,8 @@ export class Http2Session<Owner> {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
   readonly #connection: Connection<Owner>;
+  readonly #memory: ClientMemory;
+  readonly #account: ConnectionAccount;
   #isFlushComing = false;
   /** There is input left that `advance` has not come to. */
   #isBehind = false;
@@ -32,11 +38,15 @@ export class Http2Session<Owner> {
     limits: ConnectionLimits,
     events: RequestEvents<Owner>,
     guarded: (task: () => void) => void,
+    accounts: SocketAccounts,
   ) {
     this.socket = socket;
     this.#guarded = guarded;
     this.#connection = new Connection(limits, events);
     this.streams = this.#connection.streams;
+    this.#memory = accounts.memory;
+    this.#account = accounts.of(socket);
+    this.streams.sender.maxCountedBytes = accounts.memory.maxCountedBytes;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     // Not at once: a client that reads quickly would never let go of this turn.
     socket.on("drain", () => this.flushSoon());
@@ -46,8 +56,16 @@ export class Http2Session<Owner> {
     this.flushSoon();
   }
 
+  /** The account of a request that takes so many bytes to begin with. */
+  openCall(bytes: number): CallAccount {
+    const account = new CallAccount(this.#memory, this.#account);
+    account.keep(bytes);
+    return account;
+  }
+
   /** To be called after something has been given to `streams`: it leaves at the end of this turn. */
   flushSoon(): void {
+    if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#count();
     if (this.#isFlushComing) return;
     this.#isFlushComing = true;
     setImmediate(flush, this);
@@ -79,6 +97,7 @@ export class Http2Session<Owner> {
 
   #advance(): void {
     const isBehind = this.#connection.advance(performance.now(), MAX_EVENTS_A_TURN);
+    this.#count();
     if (isBehind !== this.#isBehind) {
       this.#isBehind = isBehind;
       if (isBehind) this.socket.pause();
@@ -94,10 +113,19 @@ export class Http2Session<Owner> {
       return;
     }
     if (this.socket.writableNeedDrain) return;
+    this.#count();
     this.#write();
+    this.#count();
     if (this.#connection.hasOutput) this.flushSoon();
     if (this.#isBehind) this.#advance();
   };
+
+  /** What a full socket has not taken may be the end of a large answer, and keeps all of that in memory. */
+  #count(): void {
+    const { socket } = this;
+    const inSocket = socket.writableNeedDrain ? Math.max(this.#account.unsentBytes, socket.writableLength) : 0;
+    this.#account.setBuffered(Math.max(inSocket, this.streams.sender.heldBytes), this.#connection.unparsedBytes);
+  }
 
   #write(): void {
     const parts = this.#connection.take();

@@ -2,7 +2,7 @@ import { concatBytes } from "../base/bytes.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
 /** One byte that says whether the message is compressed, and four for its length. */
-const PREFIX_BYTES = 5;
+export const PREFIX_BYTES = 5;
 /** Shorter parts are copied: as views they would keep all that came with them. */
 const VIEW_BYTES_MIN = 4096;
 /** What is copied is gathered: a part of one byte in memory of its own takes a hundred times as much. */

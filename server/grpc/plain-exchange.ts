@@ -4,6 +4,7 @@ import { Readable, Writable } from "node:stream";
 import { ErrorCode } from "../http2/error-code.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
+import { STREAM_BYTES, type CallAccount } from "../rpc/call-account.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** Bytes of an answer that may wait for the client before whoever writes it is told to wait. */
@@ -17,10 +18,17 @@ type HeaderValue = string | number | readonly string[];
 export class PlainExchange implements RequestHandler {
   readonly #request: PlainRequest;
   readonly #response: PlainResponse;
+  readonly #stream: HandledStream;
+  readonly #memory: CallAccount;
 
   constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders, onRequest: RequestListener) {
-    this.#request = new PlainRequest(session, stream, headers);
+    this.#stream = stream;
+    this.#memory = session.openCall(STREAM_BYTES + headers.size);
+    this.#request = new PlainRequest(session, stream, headers, this.#memory);
     this.#response = new PlainResponse(session, stream, this.#request.method === "HEAD");
+    this.#response.once("close", () => {
+      if (stream.waitingBytes === 0) this.#memory.close();
+    });
     // The same in all that handlers use of them.
     const response = this.#response as unknown as ServerResponse & { req: IncomingMessage };
     onRequest(this.#request as unknown as IncomingMessage, response);
@@ -31,11 +39,13 @@ export class PlainExchange implements RequestHandler {
   }
 
   onReset(): void {
+    this.#memory.close();
     if (!this.#request.readableEnded) this.#request.destroy(new Error("aborted"));
     this.#response.destroy();
   }
 
   onSent(): void {
+    if (this.#stream.isAnswerOver) this.#memory.close();
     this.#response.onSent();
   }
 }
@@ -49,10 +59,12 @@ class PlainRequest extends Readable {
   readonly socket: Socket;
   readonly #session: HandledSession;
   readonly #stream: HandledStream;
+  readonly #memory: CallAccount;
   #unread = 0;
 
-  constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders) {
+  constructor(session: HandledSession, stream: HandledStream, headers: RequestHeaders, memory: CallAccount) {
     super();
+    this.#memory = memory;
     this.#session = session;
     this.#stream = stream;
     this.socket = session.socket;
@@ -63,6 +75,7 @@ class PlainRequest extends Readable {
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
     this.#unread += bytes.length;
+    this.#memory.keep(bytes.length);
     if (bytes.length > 0) this.push(bytes);
     if (isEnd) this.push(null);
   }
@@ -72,6 +85,7 @@ class PlainRequest extends Readable {
     if (this.#unread === 0) return;
     this.#session.streams.consumed(this.#stream, this.#unread);
     this.#session.flushSoon();
+    this.#memory.keep(-this.#unread);
     this.#unread = 0;
   }
 }

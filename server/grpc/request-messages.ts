@@ -1,11 +1,14 @@
+import type { CallMemory } from "../base/call-memory.ts";
 import { messageOf } from "../base/message-of.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";
-import { MessageReader } from "./message-reader.ts";
+import { MessageReader, PREFIX_BYTES } from "./message-reader.ts";
 import { unpack } from "./unpack.ts";
 
 /** Who takes the messages of a call. */
 export interface MessageEvents {
+  /** Counts the body until its messages are handed over. */
+  readonly memory: Pick<CallMemory, "keep">;
   /** Whether somebody still waits for the answer. */
   readonly isWanted: () => boolean;
   readonly onMessage: (message: Uint8Array) => void;
@@ -16,6 +19,9 @@ export interface MessageEvents {
 /** Messages from this size on may take a while to decode, and have turns of their own. */
 const LARGE_BYTES = 64 * 1024;
 
+/** What a message takes besides its bytes while it waits. */
+export const MESSAGE_BYTES = 256;
+
 /** The messages in a call's body, one after the other, compressed ones unpacked. */
 export class RequestMessages {
   readonly #encoding: string;
@@ -25,6 +31,7 @@ export class RequestMessages {
   /** What is told in its order once something has had to wait; undefined: everything is told at once. */
   #order: Promise<void> | undefined;
   #hasEnded = false;
+  #stopWaiting: (() => void) | undefined;
   /** What comes after an error cannot be told apart into messages. */
   #isBroken = false;
 
@@ -39,6 +46,7 @@ export class RequestMessages {
   /** Takes the next part of the body; `onTaken` runs once all that is whole now has been handed over. */
   push(bytes: Uint8Array, isEnd: boolean, onTaken: () => void): void {
     if (this.#isBroken) return;
+    this.#events.memory.keep(bytes.length);
     try {
       this.#reader.read(bytes, this.#onMessage);
     } catch (error) {
@@ -53,9 +61,23 @@ export class RequestMessages {
     this.#tell(() => this.#end(cut));
   }
 
+  /** The call is over. Nobody counts its messages any more, so they must not stay to wait for their turns. */
+  close(): void {
+    this.#hasEnded = true;
+    this.#stopWaiting?.();
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#stopWaiting = resolve;
+      void roomInTurn().then(resolve);
+    });
+  }
+
   readonly #onMessage = (message: Uint8Array, isCompressed: boolean): void => {
+    this.#events.memory.keep(MESSAGE_BYTES);
     if (!isCompressed && message.length < LARGE_BYTES) {
-      this.#tell(() => this.#events.onMessage(message));
+      this.#tell(() => this.#handOver(message, message.length));
       return;
     }
     // One after the other: small messages may become large ones.
@@ -65,10 +87,15 @@ export class RequestMessages {
         this.#end(result);
         return;
       }
-      if (result && result.length >= LARGE_BYTES) await roomInTurn();
-      if (result && !this.#hasEnded) this.#events.onMessage(result);
+      if (result && result.length >= LARGE_BYTES && !this.#hasEnded) await this.#turn();
+      if (result && !this.#hasEnded) this.#handOver(result, message.length);
     });
   };
+
+  #handOver(message: Uint8Array, wireBytes: number): void {
+    this.#events.memory.keep(-(PREFIX_BYTES + wireBytes + MESSAGE_BYTES));
+    this.#events.onMessage(message);
+  }
 
   /** Also what it throws is a result: it may have to wait for its turn. */
   async #unpack(message: Uint8Array): Promise<Uint8Array | RpcError | undefined> {

@@ -10,6 +10,8 @@ const MAX_A_TURN = 64;
 export interface Pausable {
   pause(): unknown;
   resume(): unknown;
+  /** The reader is done with the oldest request. */
+  onRead?(): void;
 }
 
 /** Turns a stream of pushed requests into an async iterable, holding the source back when the reader is slow. */
@@ -41,6 +43,7 @@ export class RequestQueue<T extends object> implements AsyncIterable<T> {
       if (next !== undefined) {
         if (this.#waiting.length === MAX_WAITING - 1) this.#source.resume();
         yield next;
+        this.#source.onRead?.();
         if (--left > 0) continue;
         await nextTurn();
       } else {

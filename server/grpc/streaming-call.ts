@@ -1,8 +1,10 @@
+import { Fifo } from "../base/fifo.ts";
+import { STREAM_BYTES } from "../rpc/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
 import type { RequestHandler } from "./request-handler.ts";
-import { RequestMessages } from "./request-messages.ts";
+import { MESSAGE_BYTES, RequestMessages } from "./request-messages.ts";
 import { RequestQueue } from "./request-queue.ts";
 
 type StreamingMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;
@@ -15,6 +17,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   readonly requests: RequestQueue<object>;
   protected readonly method: StreamingMethod;
   readonly #messages: RequestMessages;
+  /** What each of the requests takes. */
+  readonly #costs = new Fifo<{ readonly bytes: number }>();
   /** Bytes that the client may send again once the requests that wait have been read. */
   #heldBack = 0;
   #isHoldingBack = false;
@@ -22,9 +26,10 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   #drained: (() => void)[] = [];
 
   constructor(calling: Calling, method: StreamingMethod) {
-    super(calling);
+    super(calling, STREAM_BYTES);
     this.method = method;
     this.requests = new RequestQueue({
+      onRead: () => this.memory.keep(-(this.#costs.take()?.bytes ?? 0)),
       pause: () => {
         this.#isHoldingBack = true;
       },
@@ -34,6 +39,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
       },
     });
     this.#messages = new RequestMessages(this.metadata("grpc-encoding"), calling.caller.options.maxReceiveBytes, {
+      memory: this.memory,
       isWanted: () => !this.isCancelled,
       onMessage: (message) => this.#onMessage(message),
       onEnd: (error) => this.#onRequestsEnd(error),
@@ -63,6 +69,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
 
   override onReset(): void {
     super.onReset();
+    this.#messages.close();
     this.requests.end();
     this.onSent();
   }
@@ -85,12 +92,12 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   #onMessage(bytes: Uint8Array): void {
     const request = this.decode(bytes) as object | undefined;
     if (request === undefined) return;
-    if (this.method.kind === "bidi_streaming") {
-      this.requests.push(request);
-      return;
-    }
-    if (this.#hasStarted) return;
+    const takesMany = this.method.kind === "bidi_streaming";
+    if (!takesMany && this.#hasStarted) return;
+    this.#costs.push({ bytes: bytes.length + MESSAGE_BYTES });
+    this.memory.keep(bytes.length + MESSAGE_BYTES);
     this.requests.push(request);
+    if (takesMany) return;
     this.requests.end();
     this.#start();
   }

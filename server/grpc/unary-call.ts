@@ -1,3 +1,5 @@
+import { DomainError } from "../base/domain-error.ts";
+import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
@@ -17,7 +19,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #hasRequest = false;
 
   constructor(calling: Calling, method: UnaryMethod) {
-    super(calling);
+    super(calling, UNARY_CALL_BYTES);
     this.method = method;
   }
 
@@ -27,8 +29,14 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     else if (!this.#hasRequest) this.#read(bytes, isEnd);
   }
 
+  override onReset(): void {
+    super.onReset();
+    this.#messages?.close();
+  }
+
   #read(bytes: Uint8Array, isEnd: boolean): void {
     this.#messages ??= new RequestMessages(this.metadata("grpc-encoding"), this.caller.options.maxReceiveBytes, {
+      memory: this.memory,
       isWanted: () => !this.isCancelled,
       onMessage: (message) => this.#handle(message),
       onEnd: (error) => {
@@ -44,14 +52,21 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
+    this.memory.keep(bytes.length);
     const request = this.decode(bytes);
     if (request !== undefined) this.begin(() => this.#answer(request));
   }
 
   async #answer(request: unknown): Promise<void> {
     try {
-      const response = this.method.handle(request, this);
-      this.answer(response instanceof Promise ? await response : response);
+      const roomToHandle = this.memory.roomToHandle(this.method);
+      if (roomToHandle) await roomToHandle;
+      if (this.memory.isClosed) throw new DomainError("canceled");
+      const handled = this.method.handle(request, this);
+      const response: unknown = handled instanceof Promise ? await handled : handled;
+      const roomToEncode = this.memory.roomToEncode(this.method);
+      if (roomToEncode) await roomToEncode;
+      this.answer(response);
       this.end(OK);
     } catch (error) {
       this.fail(error);

@@ -94,6 +94,11 @@ export class Connection<Owner> {
     return this.#isClosed || (this.#isRefusing && this.streams.size === 0);
   }
 
+  /** Bytes of headers that are not whole yet. */
+  get unparsedBytes(): number {
+    return this.#block?.length ?? 0;
+  }
+
   /** Takes what has come; only when `advance` has said that nothing is left of the last chunk. */
   receive(chunk: Uint8Array): void {
     if (this.#isClosed) return;

@@ -11,6 +11,9 @@ import type { Stream } from "./stream.ts";
  */
 const MAX_READY_BYTES = 128 * 1024;
 
+/** What a part takes besides its bytes while it waits. */
+const PART_BYTES = 200;
+
 const NOTHING = new Uint8Array(0);
 
 /**
@@ -24,6 +27,10 @@ export class DataSender<Owner> {
   frames = 0;
   /** Bytes that wait for the client, on all streams. */
   waitingBytes = 0;
+  /** The memory that they take: a part stays whole until its last byte is sent. */
+  heldBytes = 0;
+  /** The most that one part counts for in that; to be set before anything is sent. */
+  maxCountedBytes = Infinity;
   readonly #output: Output;
   readonly #encoder: HeaderEncoder;
   readonly #onSent: (stream: Stream<Owner>) => void;
@@ -54,6 +61,7 @@ export class DataSender<Owner> {
     (stream.waiting ??= []).push(bytes);
     stream.waitingBytes += bytes.length;
     this.waitingBytes += bytes.length;
+    this.heldBytes += this.#costOf(bytes);
     this.#enter(stream);
   }
 
@@ -77,6 +85,8 @@ export class DataSender<Owner> {
   /** Forgets what a stream still had to send. */
   drop(stream: Stream<Owner>): void {
     this.waitingBytes -= stream.waitingBytes;
+    for (const part of stream.waiting ?? []) this.heldBytes -= this.#costOf(part);
+    stream.sentOfFirst = 0;
     stream.waiting = undefined;
     stream.waitingBytes = 0;
     stream.trailers = undefined;
@@ -111,13 +121,16 @@ export class DataSender<Owner> {
     let sent = 0;
     while (room > 0 && sent < waiting.length) {
       const part = must(waiting[sent]);
-      const length = Math.min(part.length, room);
-      this.#write(stream, part.subarray(0, length));
+      const length = Math.min(part.length - stream.sentOfFirst, room);
+      this.#write(stream, part.subarray(stream.sentOfFirst, stream.sentOfFirst + length));
       stream.waitingBytes -= length;
       this.waitingBytes -= length;
       room -= length;
-      if (length === part.length) sent++;
-      else waiting[sent] = part.subarray(length);
+      stream.sentOfFirst += length;
+      if (stream.sentOfFirst < part.length) break;
+      stream.sentOfFirst = 0;
+      this.heldBytes -= this.#costOf(part);
+      sent++;
     }
     waiting.splice(0, sent);
     if (stream.waitingBytes > 0) {
@@ -136,6 +149,10 @@ export class DataSender<Owner> {
     this.window -= bytes.length;
     stream.sendWindow -= bytes.length;
     this.#output.data(stream.id, bytes);
+  }
+
+  #costOf(part: Uint8Array): number {
+    return Math.min(part.length, this.maxCountedBytes) + PART_BYTES;
   }
 
   #enter(stream: Stream<Owner>): void {

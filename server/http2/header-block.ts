@@ -15,6 +15,10 @@ export class HeaderBlock {
     this.#maxBytes = maxBytes;
   }
 
+  get length(): number {
+    return this.#length;
+  }
+
   add(part: Uint8Array): void {
     this.#length += part.length;
     if (this.#length > this.#maxBytes) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");

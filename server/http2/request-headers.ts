@@ -6,6 +6,8 @@ const PSEUDO_NAMES = [":method", ":path", ":scheme", ":authority", ":protocol"];
 /** The headers of a request. Requests with equal headers may share one object, so nobody changes it. */
 export class RequestHeaders {
   readonly fields: readonly HeaderField[];
+  /** As HPACK counts them. */
+  readonly size: number;
   /** There were more than the list may hold. */
   readonly isTruncated: boolean;
   /** Why the request is malformed; undefined: it is not. */
@@ -13,6 +15,7 @@ export class RequestHeaders {
 
   constructor(fields: readonly HeaderField[], isTruncated: boolean) {
     this.fields = fields;
+    this.size = fields.reduce((sum, { size }) => sum + size, 0);
     this.isTruncated = isTruncated;
     this.flaw = flawOf(fields);
   }

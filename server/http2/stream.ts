@@ -19,6 +19,8 @@ export class Stream<Owner> {
   /** What waits for the client's windows or its turn; only `DataSender` touches it. */
   waiting: Uint8Array[] | undefined;
   waitingBytes = 0;
+  /** Bytes of the first part that have been sent. */
+  sentOfFirst = 0;
   /** What ends the answer after that; undefined: nothing yet. */
   trailers: readonly HeaderField[] | undefined;
 

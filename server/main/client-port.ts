@@ -14,10 +14,12 @@ import { GrpcServer } from "../grpc/grpc-server.ts";
 import type { HttpAnswer } from "../grpc/guarded-requests.ts";
 import { httpServers, type HttpServers } from "../grpc/http-servers.ts";
 import { SharedListener, type ListenerTls } from "../grpc/shared-listener.ts";
+import type { SocketAccounts } from "../grpc/socket-accounts.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
+import { clientAccounts } from "./client-accounts.ts";
 
 /** etcd's grpc overhead on top of --max-request-bytes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -63,6 +65,8 @@ interface Served {
  * that come early wait until there is something to serve.
  */
 export class ClientPort {
+  /** What clients hold of the memory, on all URLs together. */
+  readonly accounts: SocketAccounts;
   readonly #config: Config;
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
@@ -79,6 +83,7 @@ export class ClientPort {
     this.#config = config;
     this.#logger = logger;
     this.#guard = guard;
+    this.accounts = clientAccounts(logger);
     const { clientConnections } = fileShares(openFilesMax());
     this.#share = new ConnectionShare(clientConnections, () => {
       logger.warn("too many connections of clients; new ones are refused", { limit: clientConnections });
@@ -96,7 +101,7 @@ export class ClientPort {
 
   /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
   startProbes(probes: HttpAnswer): void {
-    this.#probes = httpServers(this.#guard, probes);
+    this.#probes = httpServers(this.#guard, probes, this.accounts);
     for (const serve of this.#earlyProbes?.splice(0) ?? []) serve();
     this.#earlyProbes = undefined;
   }
@@ -130,6 +135,7 @@ export class ClientPort {
       minPingIntervalMs: this.#config.grpcKeepaliveMinTimeMs || DEFAULT_MIN_PING_MS,
       ...(plain && { onPlainRequest: plain }),
       guard: this.#guard,
+      accounts: this.accounts,
       ...(onReceived && { onReceived }),
       onSent: (method, bytes) => {
         onSent?.(method, bytes);
@@ -163,7 +169,7 @@ export class ClientPort {
   }
 
   #makeHttp({ all, probes, upgrade }: HttpServices): void {
-    this.#http = httpServers(this.#guard, all);
+    this.#http = httpServers(this.#guard, all, this.accounts);
     this.#http.http1.on("upgrade", upgrade);
     if (!this.#probes) this.startProbes(probes);
   }

@@ -261,6 +261,7 @@ export class MemberRun {
     const observers = callObservers(methods, metrics, { config, logger });
     clientHttp.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),
+      accounts: clientPort.accounts,
       guard,
       clock: nodeClock,
       ...observers,

@@ -64,6 +64,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const observers = callObservers(methods, metrics, { config, logger });
     http.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),
+      accounts: clientPort.accounts,
       guard,
       clock: nodeClock,
       ...observers,

@@ -56,7 +56,8 @@ export class StoreReader {
     if (!taker) return undefined;
     if (isDone !== true) return this.#room.claim(taker, bytes);
     this.#room.count(taker, bytes);
-    return undefined;
+    taker.memory?.owe(bytes);
+    return taker.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
   }
 
   #begin<T>(work: Fetching<T>, asker: Asker | undefined): T | Promise<T> {

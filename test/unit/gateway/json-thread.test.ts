@@ -27,3 +27,10 @@ test("each is answered with its own", async () => {
       : Buffer.from((JSON.parse(String(answer.content)) as { value: string }).value, "base64").length;
   expect(answers.map(valueLength)).toEqual(sizes);
 });
+
+test("the jobs of clients that have gone do not pile up", async () => {
+  const thread = new JsonThread();
+  const jobs = Array.from({ length: 20 }, () => thread.translate(job(2_000_000), { isCancelled: true }));
+  const done = (await Promise.allSettled(jobs)).filter(({ status }) => status === "fulfilled");
+  expect(done.length).toBeLessThan(10);
+});

@@ -8,6 +8,7 @@ import { unknownMethodText } from "../../../server/grpc/call-request.ts";
 import type { GrpcServerOptions } from "../../../server/grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
 import {
   KV,
   PutRequestSchema,
@@ -291,4 +292,29 @@ test("a client that pings too often is told to calm down, in grpc-go's words", a
   for (let sent = 0; sent < 6 && !session.destroyed; sent++) await new Promise((resolve) => session.ping(resolve));
   expect(await goaway).toEqual([constants.NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings"]);
   await closed;
+});
+
+test("what calls hold is counted while they hold it, and no longer", async () => {
+  const accounts = new SocketAccounts();
+  const { totals } = accounts.memory;
+  let read = 0;
+  const watch: Handlers["watch"] = async ({ requests }) => {
+    for await (const _ of requests) read++;
+  };
+  const { session } = await start({ watch }, { accounts });
+  const key = new Uint8Array(200_000);
+  const put = framed(toBinary(PutRequestSchema, create(PutRequestSchema, { key })));
+  await answerOf(call(session, "/etcdserverpb.KV/Put").end(put));
+  const watching = call(session, "/etcdserverpb.Watch/Watch");
+  const request = create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key } } });
+  for (let i = 0; i < 10; i++) watching.write(framed(toBinary(WatchRequestSchema, request)));
+  await expect.poll(() => read).toBe(10);
+  expect(totals.heldBytes).toBeLessThan(14_000);
+  const halfSent = call(session, "/etcdserverpb.KV/Put");
+  halfSent.write(put.subarray(0, 100_000));
+  await expect.poll(() => totals.heldBytes).toBeGreaterThan(100_000);
+  const unread = call(session, "/etcdserverpb.KV/Put").end(put);
+  await expect.poll(() => totals.answerBytes).toBeGreaterThan(200_000);
+  for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
+  await expect.poll(() => [totals.heldBytes, totals.answerBytes]).toEqual([0, 0]);
 });
