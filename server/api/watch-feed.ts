@@ -5,9 +5,10 @@ import type { Node } from "../node/node.ts";
 import type { WatchHandle, WatchSink } from "../replica/watchers.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { CallContext } from "../rpc/service.ts";
+import { bytesIn } from "./watch-bytes.ts";
 
-/** Events that may wait for their reader; beyond that they are read from history later. */
-const MAX_QUEUED_EVENTS = 1000;
+/** Bytes of events that may wait for their reader; beyond that they are read from history later. */
+const MAX_QUEUED_BYTES = 256 * 1024;
 
 /** A key, or all keys from the first to before the second. */
 export interface WatchedKeys {
@@ -47,22 +48,24 @@ export class CallWatches {
 export class WatchFeed {
   readonly #handle: WatchHandle;
   readonly #queue = new Fifo<Event>();
+  #queuedBytes = 0;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
   constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision) {
-    const queue = this.#queue;
+    const hasMuchRoom = (): boolean => this.#queuedBytes < MAX_QUEUED_BYTES / 2;
     const sink: WatchSink = {
       deliver: (events) => {
-        for (const event of events) queue.push(event);
+        for (const event of events) this.#queue.push(event);
+        this.#queuedBytes += bytesIn(events);
         this.#notify();
-        return queue.length < MAX_QUEUED_EVENTS;
+        return this.#queuedBytes < MAX_QUEUED_BYTES;
       },
       onCompacted: () => {
         this.fail(new DomainError("compacted"));
       },
       get isReady() {
-        return queue.length < MAX_QUEUED_EVENTS / 2;
+        return hasMuchRoom();
       },
     };
     const target = { key: key.slice(), rangeEnd: rangeEnd.slice(), noPut: false, noDelete: false };
@@ -74,7 +77,10 @@ export class WatchFeed {
     for (;;) {
       if (this.#failure) throw this.#failure;
       const event = this.#queue.take();
-      if (event) return event;
+      if (event) {
+        this.#queuedBytes -= bytesIn([event]);
+        return event;
+      }
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

@@ -1,40 +1,69 @@
 import { create } from "@bufbuild/protobuf";
 import { must } from "../base/assert.ts";
 import { recordsOf, type Fetching } from "../mvcc/fetching.ts";
+import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 import { decodeRecord } from "../mvcc/record-codec.ts";
 import { EventSchema, type Event, type KeyValue } from "../proto/gen/kv_pb.js";
-import type { WatchResponse } from "../proto/gen/rpc_pb.js";
 import type { Node } from "../node/node.ts";
+import { bytesIn } from "./watch-bytes.ts";
 
 /** Events that are completed between two pauses. */
 const SLICE_EVENTS = 512;
 
+/** Events with their previous values, or the bytes for which there was no room. */
+type Completed = readonly Event[] | number;
+
 /**
  * Adds what each key was before its event, as of the revision before: absent where the key was created or where
- * history is gone. Synchronous if memory holds it all.
+ * history is gone. Synchronous if memory holds it all. Nothing is read unless `takeRoom` agrees to the size of the result.
  */
-export function withPreviousValues(node: Node, response: WatchResponse): WatchResponse | Promise<WatchResponse> {
-  return node.read(withPrevious(node.machine.mvcc, response));
+export function withPreviousValues(
+  node: Node,
+  events: readonly Event[],
+  takeRoom: (bytes: number) => boolean,
+): Completed | Promise<Completed> {
+  return node.read(withPrevious(node.machine.mvcc, events, takeRoom));
 }
 
-function* withPrevious(mvcc: Mvcc, response: WatchResponse): Fetching<WatchResponse> {
-  const { events } = response;
-  const completed: Event[] = [];
+function* withPrevious(
+  mvcc: Mvcc,
+  events: readonly Event[],
+  takeRoom: (bytes: number) => boolean,
+): Fetching<Completed> {
+  const slices: Slice[] = [];
+  let bytes = 0;
   for (let from = 0; from < events.length; from += SLICE_EVENTS) {
     if (from > 0) yield;
-    for (const event of yield* sliceWithPrevious(mvcc, events.slice(from, from + SLICE_EVENTS))) completed.push(event);
+    const slice = sliceOf(mvcc, events.slice(from, from + SLICE_EVENTS));
+    bytes += bytesIn(slice.events) + recordBytes(slice.known);
+    slices.push(slice);
   }
-  response.events = completed;
-  return response;
+  if (!takeRoom(bytes)) return bytes;
+  const completed: Event[] = [];
+  for (const slice of slices) {
+    if (completed.length > 0) yield;
+    for (const event of yield* sliceWithPrevious(mvcc, slice)) completed.push(event);
+  }
+  return completed;
 }
 
-function* sliceWithPrevious(mvcc: Mvcc, events: readonly Event[]): Fetching<readonly Event[]> {
+/** Events, and where their previous values are. */
+interface Slice {
+  readonly events: readonly Event[];
+  readonly previous: readonly (KeyVersion | undefined)[];
+  readonly known: readonly KeyVersion[];
+}
+
+function sliceOf(mvcc: Mvcc, events: readonly Event[]): Slice {
   const previous = events.map(({ kv }) => {
     if (!kv || (kv.version === 1n && kv.createRevision === kv.modRevision)) return undefined;
     return mvcc.revisionAt(kv.key, Number(kv.modRevision) - 1);
   });
-  const known = previous.filter((revision) => revision !== undefined);
+  return { events, previous, known: previous.filter((version) => version !== undefined) };
+}
+
+function* sliceWithPrevious(mvcc: Mvcc, { events, previous, known }: Slice): Fetching<readonly Event[]> {
   const found = (yield* recordsOf(mvcc, known)).values();
   // Events are shared with other watchers: the copy gets the value.
   return events.map((event, at) => (previous[at] ? eventWith(event, decodeRecord(must(found.next().value))) : event));

@@ -3,33 +3,23 @@ import { Fifo } from "../base/fifo.ts";
 import type { Revision } from "../base/ids.ts";
 import { MAX_EVENTS_AT_ONCE } from "../mvcc/watch-hub.ts";
 import type { Node } from "../node/node.ts";
-import type { Event, KeyValue } from "../proto/gen/kv_pb.js";
+import type { Event } from "../proto/gen/kv_pb.js";
 import {
   WatchResponseSchema,
   type ResponseHeader,
   type WatchCreateRequest,
-  type WatchRequest,
   type WatchResponse,
 } from "../proto/gen/rpc_pb.js";
-import { encodeWatchResponse } from "../proto/watch-codec.ts";
-import type { StreamCall } from "../rpc/service.ts";
 import { headerOf } from "./header.ts";
-import { encodedResponse, isLargeResponse } from "./watch-encoding.ts";
-import { splitFragments } from "./watch-fragments.ts";
-import { withPreviousValues } from "./watch-previous.ts";
+import { bytesIn } from "./watch-bytes.ts";
+import { MAX_MERGED_BYTES, WatchSender, type ResponseForm, type WatchSenderOptions } from "./watch-sender.ts";
 
 /**
  * Bytes that may wait for a client that does not read. Then its watchers read history again later, and its requests wait.
  */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
-/**
- * Revisions and bytes that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). Many
- * clients take no message above 4 MiB.
- */
+/** Revisions that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). */
 const MAX_MERGED = 1000;
-const MAX_MERGED_BYTES = 3 * 1024 * 1024;
-/** Revisions whose previous values are fetched at a time: each may be as large as a request. */
-const REVISIONS_COMPLETED = 8;
 /** What an answer without events costs while it waits. */
 const CONTROL_BYTES = 512;
 /** Bytes that watchers may leave in the queue when they are cancelled before it is cleared of them. */
@@ -56,10 +46,8 @@ interface History {
 }
 
 /** A watcher as the queue knows it: how it speaks, and what of it waits. */
-export interface WatchVoice {
+export interface WatchVoice extends ResponseForm {
   readonly id: bigint;
-  readonly wantsPrevious: boolean;
-  readonly wantsFragments: boolean;
   /** What waits to be sent. */
   queuedBytes: number;
   queuedEvents: number;
@@ -87,11 +75,7 @@ export function makeVoice(id: bigint, { prevKv, fragment }: WatchCreateRequest):
   };
 }
 
-export interface WatchQueueOptions {
-  readonly node: Node;
-  readonly call: StreamCall<WatchRequest, WatchResponse>;
-  /** A response above this is split for those who want that. */
-  readonly fragmentBytes: number;
+export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
 }
 
@@ -99,6 +83,7 @@ export interface WatchQueueOptions {
 export class WatchQueue {
   readonly #options: WatchQueueOptions;
   readonly #tallies: Node["tallies"]["watches"];
+  readonly #sender: WatchSender;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
   #queuedEvents = 0;
@@ -116,23 +101,28 @@ export class WatchQueue {
 
   constructor(options: WatchQueueOptions) {
     this.#options = options;
+    this.#sender = new WatchSender(options);
     this.#tallies = options.node.tallies.watches;
     this.#header = headerOf(options.node);
   }
 
-  /** Until there is none, watchers go on; then they read history again later. */
-  get hasRoom(): boolean {
+  /** While it does, watchers go on; then they read history again later. */
+  get takesEvents(): boolean {
+    return this.#hasRoom && this.#sender.hasRoom;
+  }
+
+  get #hasRoom(): boolean {
     return this.#queuedBytes < MAX_QUEUED_BYTES;
   }
 
   /** Whether it is worth while to read history again. */
   get hasMuchRoom(): boolean {
-    return this.#queuedBytes < MAX_QUEUED_BYTES / 2;
+    return this.#queuedBytes < MAX_QUEUED_BYTES / 2 && (this.#queuedBytes === 0 || this.#sender.hasRoom);
   }
 
   /** Resolves when there is room, or nobody left to read. */
   async room(): Promise<void> {
-    while (!this.hasRoom && !this.#isClosed) {
+    while (!this.#hasRoom && !this.#isClosed) {
       await new Promise<void>((resolve) => {
         this.#onRoom = resolve;
       });
@@ -200,6 +190,7 @@ export class WatchQueue {
 
   close(): void {
     this.#isClosed = true;
+    this.#sender.close();
     this.#countEvents(-this.#queuedEvents);
     this.#queue.clear();
     this.#queuedBytes = 0;
@@ -261,10 +252,16 @@ export class WatchQueue {
   /** So much more waits. */
   #count(voice: WatchVoice | undefined, bytes: number, events: number): void {
     this.#queuedBytes += bytes;
+    this.#tellBacklog();
     if (!voice) return;
     voice.queuedBytes += bytes;
     voice.queuedEvents += events;
     this.#countEvents(events);
+  }
+
+  /** What is beyond the limit is one revision, which many watchers share. */
+  #tellBacklog(): void {
+    this.#sender.setBacklog(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES));
   }
 
   #countEvents(more: number): void {
@@ -291,94 +288,17 @@ export class WatchQueue {
         this.#countEvents(-length);
       }
       this.#tallies.sentEvents += length;
-      const sending = this.#send(response, voice);
+      const sending = this.#sender.send(response, bytes, voice);
       if (sending) await sending;
       if (this.#isClosed) return;
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
-      if (this.hasRoom) this.#onRoom();
+      this.#tellBacklog();
+      if (this.#hasRoom) this.#onRoom();
     }
     this.#isPumping = false;
-  }
-
-  /** Undefined: it is sent, and the next one may follow at once. */
-  #send(response: WatchResponse, voice: WatchVoice | undefined): Promise<void> | undefined {
-    if (voice?.wantsPrevious) return this.#sendWithPrevious(response, voice);
-    if (voice?.wantsFragments || isLargeResponse(response)) return this.#sendParts(response, voice);
-    const { call } = this.#options;
-    return call.send(response) ? undefined : call.drained();
-  }
-
-  /**
-   * Adds what each key was before. That may make a response many times larger than it was, so it goes out as several where it tells of
-   * several revisions.
-   */
-  async #sendWithPrevious(response: WatchResponse, voice: WatchVoice): Promise<void> {
-    let events: Event[] = [];
-    let bytes = 0;
-    for (const group of byRevision(response.events, REVISIONS_COMPLETED)) {
-      const completed = await withPreviousValues(this.#options.node, { ...response, events: group });
-      for (const revision of byRevision(completed.events, 1)) {
-        const more = bytesIn(revision);
-        if (events.length > 0 && bytes + more > MAX_MERGED_BYTES) {
-          await this.#sendParts({ ...response, events }, voice);
-          [events, bytes] = [[], 0];
-        }
-        for (const event of revision) events.push(event);
-        bytes += more;
-      }
-    }
-    await this.#sendParts({ ...response, events }, voice);
-  }
-
-  async #sendParts(response: WatchResponse, voice: WatchVoice | undefined): Promise<void> {
-    const { node, call } = this.#options;
-    const parts = voice?.wantsFragments ? await this.#fragments(response) : [response];
-    for (const part of parts) {
-      const message = isLargeResponse(part) ? await encodedResponse(node, part) : part;
-      if (this.#isClosed) return;
-      if (!call.send(message)) await call.drained();
-    }
-  }
-
-  #fragments(response: WatchResponse): readonly WatchResponse[] | Promise<readonly WatchResponse[]> {
-    const { fragmentBytes } = this.#options;
-    const isSmall = !isLargeResponse(response) && encodeWatchResponse(response).length < fragmentBytes;
-    return response.events.length < 2 || isSmall
-      ? [response]
-      : this.#options.node.read(splitFragments(response, fragmentBytes));
-  }
-}
-
-/** Consecutive events of so many revisions at a time; none is torn apart. */
-function* byRevision(events: readonly Event[], revisions: number): Generator<Event[]> {
-  let from = 0;
-  let count = 0;
-  for (let at = 1; at <= events.length; at++) {
-    const isNext = events[at]?.kv?.modRevision !== events[at - 1]?.kv?.modRevision;
-    if (isNext) count++;
-    if (at < events.length && (!isNext || count < revisions)) continue;
-    yield events.slice(from, at);
-    [from, count] = [at, 0];
   }
 }
 
 function emptyHistory(): History {
   return { events: [], bytes: 0, revisions: 0, headerRevision: 0 };
-}
-
-/** Lists that are so long may go to many watchers, and are added up once. */
-const REMEMBERED_FROM = 16;
-const knownBytes = new WeakMap<readonly Event[], number>();
-
-/** What events take while they wait, as an estimate. */
-function bytesIn(events: readonly Event[]): number {
-  const known = knownBytes.get(events);
-  if (known !== undefined) return known;
-  const bytes = events.reduce((sum, { kv, prevKv }) => sum + recordBytes(kv) + recordBytes(prevKv) + 64, 0);
-  if (events.length >= REMEMBERED_FROM) knownBytes.set(events, bytes);
-  return bytes;
-}
-
-function recordBytes(kv: KeyValue | undefined): number {
-  return kv ? kv.key.length + kv.value.length : 0;
 }

@@ -1,3 +1,4 @@
+import type { CallMemory } from "../base/call-memory.ts";
 import type { Node } from "../node/node.ts";
 import type { Timer } from "../ports/clock.ts";
 import {
@@ -15,10 +16,13 @@ import { makeVoice, WatchQueue, type WatchVoice } from "./watch-queue.ts";
 const NO_WATCH = -1n;
 /** Ten percent at most, so that streams do not all notify at once. */
 const PROGRESS_JITTER = 0.1;
+/** What a watcher takes besides its keys, roughly. */
+const WATCHER_BYTES = 1024;
 
 /** A watcher of this stream. */
 interface StreamWatch {
   readonly voice: WatchVoice;
+  readonly bytes: number;
   readonly wantsProgress: boolean;
   handle: WatchHandle | undefined;
   /** Something was sent since the last progress notification was due. */
@@ -36,6 +40,7 @@ export class WatchStream {
   readonly #unsynced = new Set<StreamWatch>();
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
+  readonly #memory: CallMemory | undefined;
   #isClosed = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
@@ -44,6 +49,7 @@ export class WatchStream {
 
   constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
     this.#node = node;
+    this.#memory = call.taker?.memory;
     this.#tallies = node.tallies.watches;
     this.#tallies.streams++;
     this.closed = new Promise((resolve, reject) => {
@@ -81,11 +87,14 @@ export class WatchStream {
     const id = request.watchId === 0n ? this.#freeId() : request.watchId;
     const watch: StreamWatch = {
       voice: makeVoice(id, request),
+      // The hub has its keys once more, as text.
+      bytes: WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length),
       wantsProgress: request.progressNotify,
       handle: undefined,
       isFresh: true,
     };
     this.#watches.set(id, watch);
+    this.#memory?.keep(watch.bytes);
     this.#unsynced.add(watch);
     this.#queue.push({ watchId: id, created: true });
     const target = {
@@ -164,7 +173,7 @@ export class WatchStream {
       deliver: (events, _revision, headerRevision) => {
         watch.isFresh = true;
         queue.pushEvents(voice, events, headerRevision);
-        return queue.hasRoom;
+        return queue.takesEvents;
       },
       onBehind: () => {
         if (this.#watches.get(voice.id) === watch) this.#unsynced.add(watch);
@@ -185,7 +194,7 @@ export class WatchStream {
   }
 
   #forget(watch: StreamWatch): void {
-    this.#watches.delete(watch.voice.id);
+    if (this.#watches.delete(watch.voice.id)) this.#memory?.keep(-watch.bytes);
     this.#unsynced.delete(watch);
   }
 
