@@ -9,6 +9,9 @@ import { RequestMessages } from "./request-messages.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
+/** Requests up to this size are a part of `UNARY_CALL_BYTES`. */
+const SMALL_REQUEST_BYTES = 1024;
+
 const OK = { code: Code.OK, message: "" } as const;
 
 /** A call of one request and one answer. */
@@ -52,7 +55,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
-    this.memory.keep(bytes.length);
+    if (bytes.length > SMALL_REQUEST_BYTES) this.memory.keep(bytes.length);
     const request = this.decode(bytes);
     if (request !== undefined) this.begin(() => this.#answer(request));
   }

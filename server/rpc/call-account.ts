@@ -63,7 +63,7 @@ export class CallAccount implements CallMemory {
 
   reserve(bytes: number): void {
     if (this.#isClosed) return;
-    const counted = Math.min(bytes, this.#memory.maxCountedBytes);
+    const counted = bytes <= LEAST_SHARE_BYTES ? bytes : Math.min(bytes, this.#memory.maxCountedBytes);
     this.#connection.add(0, counted - this.#reservedBytes);
     this.#reservedBytes = counted;
   }
@@ -84,7 +84,7 @@ export class CallAccount implements CallMemory {
   /** The answer of a unary call has been encoded; the transport counts it from now on. */
   onEncoded(method: BoundMethod, bytes: number): void {
     if (bytes > LEAST_SHARE_BYTES) largestAnswers.set(method, Math.max(bytes, largestAnswers.get(method) ?? 0));
-    this.keep(-this.#owedBytes);
+    if (this.#owedBytes > 0) this.keep(-this.#owedBytes);
     this.#owedBytes = 0;
     this.reserve(0);
   }
@@ -92,7 +92,8 @@ export class CallAccount implements CallMemory {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#connection.add(-this.#keptBytes, -this.#reservedBytes);
+    // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
+    this.#connection.add(0 - this.#keptBytes, 0 - this.#reservedBytes);
     if (!this.#waiter) return;
     this.#memory.waiting.delete(this.#waiter);
     this.#waiter.admit();

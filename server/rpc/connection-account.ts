@@ -97,7 +97,7 @@ export class ConnectionAccount {
 
   /** Gives back everything; nothing is counted from now on. */
   close(): void {
-    this.add(-this.totals.heldBytes, -this.totals.answerBytes);
+    this.add(0 - this.totals.heldBytes, 0 - this.totals.answerBytes);
     this.isClosed = true;
   }
 }
