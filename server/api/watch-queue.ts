@@ -288,8 +288,11 @@ export class WatchQueue {
         this.#countEvents(-length);
       }
       this.#tallies.sentEvents += length;
+      const { machine, tallies } = this.#options.node;
+      const onSent = machine.compatibility.hasLatencyMetrics ? tallies.startSending(length) : undefined;
       const sending = this.#sender.send(response, bytes, voice);
       if (sending) await sending;
+      onSent?.();
       if (this.#isClosed) return;
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#tellBacklog();

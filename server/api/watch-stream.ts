@@ -71,7 +71,9 @@ export class WatchStream {
     });
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
+      const stop = node.tallies.start(node.tallies.watchSending.progressSeconds);
       this.#notifyProgress();
+      stop();
     });
   }
 

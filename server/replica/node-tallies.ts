@@ -95,6 +95,18 @@ export class NodeTallies {
     };
   }
 
+  /** The same for a response to a watcher with so many events. */
+  startSending(events: number): () => void {
+    const { eventsSeconds, perEventSeconds, controlSeconds } = this.watchSending;
+    if (events === 0) return this.start(controlSeconds);
+    const startMs = this.#nowMs();
+    return () => {
+      const seconds = (this.#nowMs() - startMs) / 1000;
+      eventsSeconds.observe(seconds);
+      perEventSeconds.observe(seconds / events);
+    };
+  }
+
   onFacts(facts: readonly Fact[]): void {
     for (const fact of facts) {
       if (fact.kind === "lease-granted") {

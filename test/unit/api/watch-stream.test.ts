@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { WatchStream } from "../../../server/api/watch-stream.ts";
+import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
 import { NodeTallies } from "../../../server/replica/node-tallies.ts";
 import { encodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../server/node/node.ts";
@@ -29,7 +30,10 @@ function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
   const node = {
     clock: new ManualClock(),
     tallies,
-    machine: { mvcc: { currentRevision: 2, revisionAt: () => ({ main: 1, sub: 0 }), record: () => BEFORE } },
+    machine: {
+      compatibility: COMPATIBILITIES["3.7"],
+      mvcc: { currentRevision: 2, revisionAt: () => ({ main: 1, sub: 0 }), record: () => BEFORE },
+    },
     read: (work: Generator<unknown, unknown, undefined>) => {
       for (;;) {
         const step = work.next();
@@ -60,11 +64,11 @@ function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
   const stream = new WatchStream(node as unknown as Node, call as never, limits);
   for (let at = 0; at < watchers; at++) stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv }));
-  return { stream, sinks, sent, state, tallies: tallies.watches, read: reading.resolve };
+  return { stream, sinks, sent, state, tallies: tallies.watches, sending: tallies.watchSending, read: reading.resolve };
 }
 
 test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
-  const { stream, sinks, sent, tallies, read } = watchedStream();
+  const { stream, sinks, sent, tallies, sending, read } = watchedStream();
   await Promise.resolve();
   for (let event = 0; event < 25; event++) for (const sink of sinks) sink.deliver([EVENT], 2, 2);
   expect(tallies.pendingEvents).toBe(25 * WATCHERS);
@@ -83,6 +87,13 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   expect(sent.filter(({ canceled }) => canceled)).toHaveLength(WATCHERS - 1);
   stream.close();
   expect(tallies.pendingEvents).toBe(0);
+  const batches = sent.filter(({ events }) => events.length > 0).length;
+  const { eventsSeconds, perEventSeconds, controlSeconds } = sending;
+  expect([eventsSeconds.count, perEventSeconds.count, controlSeconds.count]).toEqual([
+    batches,
+    batches,
+    sent.length - batches,
+  ]);
 });
 
 test("a request for progress asks only those watchers that may be behind", async () => {
