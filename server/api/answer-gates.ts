@@ -61,7 +61,7 @@ export const answerGates = {
   "/etcdserverpb.Maintenance/Downgrade": "linearizable",
   "/etcdserverpb.Auth/AuthEnable": "log",
   "/etcdserverpb.Auth/AuthDisable": "log",
-  "/etcdserverpb.Auth/AuthStatus": ({ authStatusNeedsRoot }: Compatibility): Gate =>
+  "/etcdserverpb.Auth/AuthStatus": (_: unknown, { authStatusNeedsRoot }: Compatibility): Gate =>
     authStatusNeedsRoot ? "log" : "linearizable",
   // The password is looked at here; what comes of it goes through the log.
   "/etcdserverpb.Auth/Authenticate": "linearizable",
@@ -88,7 +88,7 @@ export const answerGates = {
   "/kvorum.v1.Membership/Replace": "log",
   "/grpc.health.v1.Health/Check": "own-state",
   "/grpc.health.v1.Health/Watch": "own-state",
-} as const satisfies Readonly<Record<string, Gate | ((request: never) => Gate)>>;
+} as const satisfies Readonly<Record<string, Gate | ((request: never, compatibility: Compatibility) => Gate)>>;
 
 /** Lets an answer from this member's state through its gate; at once, without a promise, if it waits for nothing. */
 export function passGate(node: Pick<Node, "linearizable">, gate: Gate): Promise<void> | undefined {

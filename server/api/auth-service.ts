@@ -77,7 +77,7 @@ async function hashed(hasher: PasswordHasher, password: string): Promise<string>
 /** The status for everybody but a caller with a bad token. It is read, so that strangers cannot fill the log. */
 async function openStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
   refuseOnLearner(node);
-  await passGate(node, answerGates["/etcdserverpb.Auth/AuthStatus"](node.machine.compatibility));
+  await passGate(node, answerGates["/etcdserverpb.Auth/AuthStatus"](undefined, node.machine.compatibility));
   await access.caller(call);
   const { isEnabled: enabled, revision } = node.machine.auth;
   return create(AuthStatusResponseSchema, { header: headerOf(node), enabled, authRevision: BigInt(revision) });

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
+import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
 import { answerGates, type Gate } from "../../../server/api/answer-gates.ts";
 import { clientServices } from "../../../server/api/services.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
@@ -103,7 +104,9 @@ describe("the table of gates", () => {
     async (path, method) => {
       const gate = answerGates[path as keyof typeof answerGates];
       const request = create(method.input, requests[path] ?? {});
-      expect(await gateOf(method)).toBe(typeof gate === "function" ? gate(request as never) : gate);
+      expect(await gateOf(method)).toBe(
+        typeof gate === "function" ? gate(request as never, DEFAULT_COMPATIBILITY) : gate,
+      );
     },
   );
 });
