@@ -141,7 +141,13 @@ async function observeOne(services: LineServices, prefix: Uint8Array, { call, wa
   const [present] = kvs;
   const tell = async (said: KeyValue, at: bigint): Promise<void> => {
     const response = create(LeaderResponseSchema, { header: headerOf(node, Number(at)), kv: said });
+    const memory = call.taker?.memory;
+    const bytes = said.key.length + said.value.length;
+    if (memory?.hasRoom(bytes) === false) await memory.waitForRoom(bytes);
+    if (memory?.isClosed === true) throw new DomainError("canceled");
+    memory?.reserve(bytes);
     if (!call.send(response)) await call.drained();
+    memory?.reserve(0);
   };
   const leader = present ?? (await firstPut(prefix, Number(revision), watches));
   const from = present ? revision : leader.modRevision;

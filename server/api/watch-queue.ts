@@ -86,6 +86,8 @@ export class WatchQueue {
   readonly #sender: WatchSender;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
+  /** What passes over history have brought, and is not queued yet. */
+  #gatheredBytes = 0;
   #queuedEvents = 0;
   /** What is in the queue besides, of watchers that were cancelled. */
   #leftBytes = 0;
@@ -117,7 +119,8 @@ export class WatchQueue {
 
   /** Whether it is worth while to read history again. */
   get hasMuchRoom(): boolean {
-    return this.#queuedBytes < MAX_QUEUED_BYTES / 2 && (this.#queuedBytes === 0 || this.#sender.hasRoom);
+    const bytes = this.#queuedBytes + this.#gatheredBytes;
+    return bytes < MAX_QUEUED_BYTES / 2 && (bytes === 0 || this.#sender.hasRoom);
   }
 
   /** Resolves when there is room, or nobody left to read. */
@@ -156,6 +159,7 @@ export class WatchQueue {
     }
     for (const event of events) history.events.push(event);
     history.bytes += bytes;
+    this.#gatheredBytes += bytes;
     history.revisions++;
     history.headerRevision = revision;
   }
@@ -171,11 +175,13 @@ export class WatchQueue {
     voice.history = undefined;
     if (!history || history.events.length === 0) return;
     const { events, bytes, headerRevision } = history;
+    this.#gatheredBytes -= bytes;
     this.#enqueueEvents(voice, events, bytes, headerRevision);
   }
 
   /** A watcher was cancelled: what waits of it is not sent, unless an answer behind it says that its client has seen it. */
   silence(voice: WatchVoice): void {
+    this.#gatheredBytes -= voice.history?.bytes ?? 0;
     voice.history = undefined;
     if (voice.queuedEvents > 0 && voice.progressBefore < this.#progressAnswers) return;
     voice.isCancelled = true;

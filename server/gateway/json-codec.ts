@@ -1,4 +1,5 @@
 import { messageOf } from "../base/message-of.ts";
+import { decodedBytes } from "../proto/message-walk.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -20,6 +21,7 @@ export async function decodeRequest(
   text: string,
   maxBytes: number,
   asker?: JsonAsker,
+  onDecoded?: (bytes: number) => void,
 ): Promise<unknown> {
   if (text.length >= WAITS_FROM && text.length <= MAX_HERE) await roomInTurn();
   const bytes = text.length <= MAX_HERE ? parse(input, text) : await parseElsewhere(input.typeName, text, asker);
@@ -27,7 +29,9 @@ export async function decodeRequest(
     const sizes = `${String(bytes.length)} vs. ${String(maxBytes)}`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, `grpc: received message larger than max (${sizes})`);
   }
-  return decode(bytes);
+  const request = decode(bytes);
+  onDecoded?.(decodedBytes(input, bytes) - bytes.length);
+  return request;
 }
 
 /** An answer as JSON. It goes by way of its bytes, some answers are nothing else, and is free to be changed at once. */

@@ -48,7 +48,8 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
   return withStatus(method, exchange.call, options, async () => {
     const { call } = exchange;
     const { memory } = call;
-    const request = await decodeRequest(method, await firstOf(exchange.requests), options.maxReceiveBytes, call);
+    const text = await firstOf(exchange.requests);
+    const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
     await memory.roomToHandle(method);
     requireOpen(memory);
     const response = await method.handle(request, call);

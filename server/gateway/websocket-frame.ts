@@ -33,7 +33,7 @@ export class FrameReader {
   #length = 0;
   #wanted = MIN_FRAME_BYTES;
   /** Of a message in several frames. */
-  #parts: Buffer[] | undefined;
+  #parts: Buffer | undefined;
   #partsBytes = 0;
 
   constructor(maxMessageBytes: number) {
@@ -75,7 +75,7 @@ export class FrameReader {
       case Opcode.Text:
       case Opcode.Binary:
         if (this.#parts) return { kind: "broken" };
-        this.#parts = [];
+        this.#parts = Buffer.alloc(0);
         this.#partsBytes = 0;
         break;
       case Opcode.Continuation:
@@ -84,11 +84,13 @@ export class FrameReader {
         return { kind: "broken" };
     }
     if (!this.#parts) return { kind: "broken" };
-    if (payload.length > 0) this.#parts.push(payload);
-    this.#partsBytes += payload.length;
-    if (this.#partsBytes > this.#maxMessageBytes) return { kind: "broken" };
+    const length = this.#partsBytes + payload.length;
+    if (length > this.#maxMessageBytes) return { kind: "broken" };
+    // In one buffer: a part of one byte would take a hundred by itself.
+    if (length > this.#parts.length) this.#parts = Buffer.concat([this.#parts], length + this.#partsBytes);
+    this.#partsBytes += payload.copy(this.#parts, this.#partsBytes);
     if (!isFinal) return undefined;
-    const text = Buffer.concat(this.#parts).toString("utf8");
+    const text = this.#parts.toString("utf8", 0, length);
     this.#parts = undefined;
     return { kind: "text", text };
   }

@@ -1,4 +1,5 @@
 import { Fifo } from "../base/fifo.ts";
+import { decodedBytes } from "../proto/message-walk.ts";
 import { STREAM_BYTES } from "../rpc/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -94,8 +95,9 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     if (request === undefined) return;
     const takesMany = this.method.kind === "bidi_streaming";
     if (!takesMany && this.#hasStarted) return;
-    this.#costs.push({ bytes: bytes.length + MESSAGE_BYTES });
-    this.memory.keep(bytes.length + MESSAGE_BYTES);
+    const cost = decodedBytes(this.method.input, bytes) + MESSAGE_BYTES;
+    this.#costs.push({ bytes: cost });
+    this.memory.keep(cost);
     this.requests.push(request);
     if (takesMany) return;
     this.requests.end();

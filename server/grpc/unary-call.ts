@@ -1,4 +1,5 @@
 import { DomainError } from "../base/domain-error.ts";
+import { decodedBytes } from "../proto/message-walk.ts";
 import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -11,6 +12,8 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
 /** Requests up to this size are a part of `UNARY_CALL_BYTES`. */
 const SMALL_REQUEST_BYTES = 1024;
+/** So few bytes on the wire cannot become much more than that: most reads are not walked. */
+const TINY_REQUEST_BYTES = 48;
 
 const OK = { code: Code.OK, message: "" } as const;
 
@@ -55,9 +58,11 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
-    if (bytes.length > SMALL_REQUEST_BYTES) this.memory.keep(bytes.length);
     const request = this.decode(bytes);
-    if (request !== undefined) this.begin(() => this.#answer(request));
+    if (request === undefined) return;
+    const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : decodedBytes(this.method.input, bytes);
+    if (size > SMALL_REQUEST_BYTES) this.memory.keep(size);
+    this.begin(() => this.#answer(request));
   }
 
   async #answer(request: unknown): Promise<void> {

@@ -26,6 +26,16 @@ export function hasTooManyParts(type: DescMessage, bytes: Uint8Array): boolean {
   return bytes.length > MAX_PARTS && outlineOf(type, bytes).hasTooManyParts;
 }
 
+/** What a decoder's object takes, roughly. */
+const PART_BYTES = 200;
+
+/** What a message takes once it has been decoded. */
+export function decodedBytes(type: DescMessage, bytes: Uint8Array): number {
+  const walk = new MessageWalk(bytes);
+  walk.within(type, bytes.length, 0);
+  return bytes.length + walk.parts * PART_BYTES;
+}
+
 /** Throws a WireError for a known field with a wire type that is not its own. What else is malformed is the decoder's affair. */
 export function outlineOf(type: DescMessage, bytes: Uint8Array): MessageOutline {
   const walk = new MessageWalk(bytes);

@@ -11,6 +11,9 @@ export const STREAM_BYTES = 12 * 1024;
 /** The size of an answer is known only once it is encoded, so the largest one that its method has given stands in for it. */
 const largestAnswers = new WeakMap<BoundMethod, number>();
 
+/** Whoever has got a lock has to hear of it at once: nothing takes it back if the call times out now. */
+const GRANTS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
+
 /** One call's part of its connection's account. The transport closes it. */
 export class CallAccount implements CallMemory {
   readonly #memory: ClientMemory;
@@ -69,16 +72,19 @@ export class CallAccount implements CallMemory {
   }
 
   /**
-   * What a unary call waits for before it is handled. KV's handlers read and encode their answers themselves, so they need
+   * What a unary call waits for before it is handled. Reads of keys make and encode their answers themselves, so they need
    * room for a small one first; large ones wait in `replica/answer-room`.
    */
   roomToHandle(method: BoundMethod): Promise<void> | undefined {
-    return isOfKv(method) ? this.#take(LEAST_SHARE_BYTES) : undefined;
+    return method.name === "Range" || method.name === "Txn" ? this.#take(LEAST_SHARE_BYTES) : undefined;
   }
 
-  /** The other services wait before their answers are encoded: a call for a lock must not hold room for hours. */
+  /** Calls of the other services wait before their answers are encoded, if those may be large. */
   roomToEncode(method: BoundMethod): Promise<void> | undefined {
-    return isOfKv(method) ? undefined : this.#take(largestAnswers.get(method) ?? 0);
+    const bytes = largestAnswers.get(method);
+    return bytes === undefined || GRANTS.has(method.name) || method.service === "etcdserverpb.KV"
+      ? undefined
+      : this.#take(bytes);
   }
 
   /** The answer of a unary call has been encoded; the transport counts it from now on. */
@@ -104,8 +110,4 @@ export class CallAccount implements CallMemory {
     this.reserve(bytes);
     return undefined;
   }
-}
-
-function isOfKv({ service }: BoundMethod): boolean {
-  return service === "etcdserverpb.KV";
 }

@@ -1,4 +1,7 @@
-import { Auth, KV, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { prefixOf } from "../../../server/grpc/message-reader.ts";
+import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import type { EtcdClient } from "../../support/etcd-client.ts";
 import { rawCall, type GreedyHost } from "../../support/greedy-host.ts";
 
@@ -21,6 +24,30 @@ export const CAN_WAIT: Ways = {
   async "unread watches over HTTP"(host, client) {
     await putLarge(client, 8);
     host.post(400, "/v3/watch", `{"create_request":{"key":"a2V5","prev_kv":true,"start_revision":3}}`);
+  },
+  async "unread watchers of history"(host, client) {
+    const keys = Array.from({ length: 80 }, (_, at) => String(at));
+    for (const key of keys) await client.put(key, "x".repeat(MEGABYTE / 2), 60_000);
+    const creations = keys.map(
+      (key) =>
+        rawCall(Watch.method.watch, {
+          requestUnion: { case: "createRequest", value: { key: Buffer.from(key), startRevision: 1n } },
+        }).body,
+    );
+    // One after the other: they share no pass.
+    for (let stream = 0; stream < 16; stream++) {
+      host.call(1, 1, { path: WATCH.path, body: Buffer.concat(creations) });
+      await sleep(200);
+    }
+  },
+  async "unread observers of an election"(host, client) {
+    const { ID: lease } = await client.call(Lease.method.leaseGrant, { TTL: 600n }, 60_000);
+    await client.call(Election.method.campaign, { name: KEY, lease, value: Buffer.alloc(1.4 * MEGABYTE) }, 60_000);
+    host.post(600, "/v3/election/observe", `{"name":"a2V5"}`);
+  },
+  "WebSocket fragments of one byte"(host) {
+    const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");
+    host.send(1, Buffer.concat([Buffer.from(WEBSOCKET), Buffer.from("01810000000020", "hex"), fragments]));
   },
   async "unread answers about a large role"(host, client) {
     await addLargeRole(client);
@@ -57,6 +84,12 @@ export const CANNOT_WAIT: Ways = {
   "half-sent WebSocket messages"(host) {
     const textOf7MiB = Buffer.from("81ff000000000070000000000000", "hex");
     host.send(500, Buffer.concat([Buffer.from(WEBSOCKET), textOf7MiB, Buffer.alloc(6 * MEGABYTE)]));
+  },
+  async "waiting requests of many parts"(host, client) {
+    await client.put("key", "x".repeat(60_000));
+    const { path, body } = rawCall(KV.method.range, { key: KEY });
+    const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
+    host.call(1, 900, { path, body: Buffer.concat([prefixOf(message.length), message]) });
   },
   "streams without end"(host) {
     host.call(10, 25_000, { path: WATCH.path, body: new Uint8Array() });

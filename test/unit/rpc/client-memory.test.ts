@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, expect, test } from "vitest";
 import { CallAccount } from "../../../server/rpc/call-account.ts";
 import { ClientMemory, LOOK_MS } from "../../../server/rpc/client-memory.ts";
+import type { BoundMethod } from "../../../server/rpc/service.ts";
 
 const MB = 1_000_000;
 let memory: ClientMemory;
@@ -82,4 +83,17 @@ test("one huge answer neither holds up its connection nor has it cut", () => {
   huge.owe(1000 * MB);
   huge.reserve(1000 * MB);
   expect([client.isCut, client.call().hasRoom(MB)]).toEqual([false, true]);
+});
+
+test.each([
+  ["v3lockpb.Lock", "Lock", MB, false],
+  ["etcdserverpb.Lease", "LeaseGrant", 30, false],
+  ["etcdserverpb.KV", "Put", 30, false],
+  ["etcdserverpb.KV", "Range", 30, true],
+  ["etcdserverpb.Auth", "RoleGet", MB, true],
+])("beside answers that fill the room, %s/%s with answers of %d bytes waits: %s", (service, name, bytes, waits) => {
+  const method = { service, name } as BoundMethod;
+  const call = connect("a", 100 * MB).call();
+  call.onEncoded(method, bytes);
+  expect((call.roomToHandle(method) ?? call.roomToEncode(method)) !== undefined).toBe(waits);
 });
