@@ -80,7 +80,7 @@ export class Consensus implements Log {
 
   constructor(options: ConsensusOptions) {
     this.#options = options;
-    const { recovered, clock, logger, wal, members, removedIds, founders } = options;
+    const { recovered, clock, logger, members, removedIds, founders } = options;
     this.#log = logInMemory(recovered);
     this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log);
     this.#firstElection = new FirstElection(
@@ -118,11 +118,8 @@ export class Consensus implements Log {
       },
     });
     this.#shortener = new LogShortener({
-      wal,
-      clock,
-      logger,
+      ...options,
       log: this.#log,
-      catchUpEntries: options.catchUpEntries,
       onMarked: (tookMs) => {
         options.tallies.markerSeconds.observe(tookMs / 1000);
       },

@@ -1,3 +1,4 @@
+import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { StoredPosition } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -12,8 +13,9 @@ export interface LogShortenerOptions {
   readonly log: MemoryStorage;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Entries that are kept in memory for slow followers. */
+  /** Entries that are kept in memory for slow followers, and their bytes at most. */
   readonly catchUpEntries: number;
+  readonly catchUpBytes: number;
   /** A marker is on disk. */
   readonly onMarked?: ((tookMs: number) => void) | undefined;
 }
@@ -42,7 +44,7 @@ export class LogShortener {
 
   /** To be called once a synced batch of the store holds the index. */
   async shorten({ index, confState }: StoredPosition): Promise<void> {
-    const { wal, log, clock, logger, catchUpEntries, onMarked } = this.#options;
+    const { wal, log, clock, logger, onMarked } = this.#options;
     if (!log.createSnapshot(index, confState, undefined)) return;
     const { metadata } = log.snapshot();
     const startMs = clock.monotonicMs();
@@ -51,9 +53,18 @@ export class LogShortener {
     await wal.releaseBelow(index);
     logger.info("saved snapshot", { "snapshot-index": index });
     if (this.#sending > 0 || clock.monotonicMs() < this.#keepUntilMs) return;
-    const compactIndex = index - catchUpEntries;
+    const compactIndex = this.#lastToGo(index);
     if (compactIndex <= log.firstIndex() - 1) return;
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
+  }
+
+  /** The newest entry up to a snapshot that is not kept for slow followers. */
+  #lastToGo(index: Index): Index {
+    const { log, catchUpEntries, catchUpBytes } = this.#options;
+    const from = Math.max(index - catchUpEntries + 1, log.firstIndex());
+    const kept = from <= index ? log.entries(from, index + 1, Infinity) : undefined;
+    let bytes = 0;
+    return kept?.findLast(({ data }) => (bytes += data?.length ?? 0) > catchUpBytes)?.index ?? from - 1;
   }
 }

@@ -10,6 +10,8 @@ const ANSWER_ROOM_SHARE = 1 / 16;
 const MAX_ANSWER_ROOM_BYTES = 256 * 1024 * 1024;
 /** but for one, which may take this part. */
 const ANSWER_SHARE = 1 / 4;
+/** The log since the last snapshot may take this part, and so may what is kept of it for slow followers. */
+const LOG_SHARE = 1 / 16;
 /** Reading so many records takes a start more than a second. */
 const SAVED_INDEX_RECORDS = 200_000;
 const MEGABYTE = 1024 * 1024;
@@ -38,6 +40,7 @@ export function nodeConfig(config: Config): NodeConfig {
     preVote: config.preVote,
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
+    logBytes: memoryBytes * LOG_SHARE,
     quotaBytes: config.quotaBackendBytes,
     maxRequestBytes: config.maxRequestBytes,
     maxLearners: config.maxLearners,

@@ -37,6 +37,8 @@ export interface NodeConfig {
   readonly preVote: boolean;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
+  /** Neither of the two counts holds more than so many bytes of entries in memory. */
+  readonly logBytes: number;
   /** 0: etcd's default of 2 GiB; negative: off. */
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;

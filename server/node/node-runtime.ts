@@ -253,6 +253,7 @@ export class NodeRuntime {
       members,
       removedIds,
       isFresh,
+      catchUpBytes: this.#config.logBytes,
       catchUpEntries: snapshotCatchUpEntries,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
       founders: peers,
@@ -272,6 +273,7 @@ export class NodeRuntime {
     return {
       proposals,
       onCommitted: (batch) => {
+        this.#state.localSnapshotter.onCommitted(batch.entries);
         this.#applyQueue.push(batch);
       },
       onReadState: (context, index) => {
@@ -322,6 +324,7 @@ export class NodeRuntime {
       logins: this.#requests.logins,
       propose: this.#propose,
       onClusterVersion: (isLower) => {
+        // An older release has to read what follows the snapshot.
         if (isLower) this.#state.localSnapshotter.force();
         this.#versions.updateStorage().catch(this.#world.onFatal);
       },

@@ -83,6 +83,7 @@ export function makeStateParts(
       onFailure,
       snapshotIndex: recovered.log.snapshot?.index ?? 0,
       snapshotCount: config.snapshotCount,
+      snapshotBytes: config.logBytes,
     }),
     indexSaver: new IndexSaver({
       replica,

@@ -156,8 +156,9 @@ export interface LogStart {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
-  /** Entries that are kept in memory for slow followers. */
+  /** Entries that are kept in memory for slow followers, and their bytes at most. */
   readonly catchUpEntries: number;
+  readonly catchUpBytes: number;
   readonly requestTimeoutMs: number;
   readonly recovered: RecoveredLog;
   /** What the log began after, and a random number from its first start, for its peers to compare. */

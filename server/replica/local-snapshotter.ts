@@ -1,7 +1,7 @@
 import type { Index } from "../base/ids.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 import type { Log } from "../ports/log.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import type { ConfState, Entry } from "../proto/raft-message.ts";
 
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
@@ -10,8 +10,9 @@ export interface LocalSnapshotterOptions {
   readonly log: () => Pick<Log, "shorten">;
   /** Where the log begins. */
   readonly snapshotIndex: Index;
-  /** Applied entries between two snapshots. */
+  /** Applied entries between two snapshots, and their bytes. */
   readonly snapshotCount: number;
+  readonly snapshotBytes: number;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -21,10 +22,17 @@ export class LocalSnapshotter {
   #lastIndex: Index;
   #isRunning = false;
   #isForced = false;
+  #freshBytes = 0;
 
   constructor(options: LocalSnapshotterOptions) {
     this.#options = options;
     this.#lastIndex = options.snapshotIndex;
+  }
+
+  /** These are about to be applied. */
+  onCommitted(entries: readonly Entry[]): void {
+    for (const { data } of entries) this.#freshBytes += data?.length ?? 0;
+    if (this.#freshBytes >= this.#options.snapshotBytes) this.force();
   }
 
   /** To be called after applying. */
@@ -34,6 +42,7 @@ export class LocalSnapshotter {
     if (this.#isRunning || fresh === 0 || (fresh < snapshotCount && !this.#isForced)) return;
     this.#isRunning = true;
     this.#isForced = false;
+    this.#freshBytes = 0;
     this.#take().then(
       () => {
         this.#isRunning = false;
@@ -44,7 +53,7 @@ export class LocalSnapshotter {
     );
   }
 
-  /** The next time is after this batch, however few entries there are: an older release has to read what follows it. */
+  /** The next time is after this batch, however few entries there are. */
   force(): void {
     this.#isForced = true;
   }

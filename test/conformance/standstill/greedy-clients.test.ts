@@ -71,6 +71,12 @@ test("a client that reads gets all its answers, though it asks for many times th
   expect(new Set(await Promise.all(Array.from({ length: 1800 }, read)))).toEqual(new Set([1n]));
 });
 
+test("large writes leave the log in memory long before there are enough of them for a snapshot", async () => {
+  const { member } = await smallMember();
+  await putLarge(member.client, 45);
+  await member.logged("compacted Raft logs", 60_000);
+});
+
 test("unread snapshots on one connection leave another one of the same host its turn", async () => {
   const { member, host } = await smallMember("127.0.0.1");
   await putLarge(member.client, 1);

@@ -222,6 +222,7 @@ export class SimulatedMember {
       prefersRevocations: false,
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
+      logBytes: Infinity,
       quotaBytes: -1,
       maxRequestBytes: 100_000,
       maxLearners: 1,

@@ -45,13 +45,14 @@ describe("the local snapshotter", () => {
     const replica = { machine: source.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    shortener = new LogShortener({ wal, log, clock, logger, catchUpEntries: 4 });
+    shortener = new LogShortener({ wal, log, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
       onFailure,
       flush: () => flusher.flush(),
       log: () => shortener,
       snapshotIndex: 0,
+      snapshotBytes: Infinity,
       snapshotCount: 10,
     });
   });
