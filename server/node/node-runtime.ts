@@ -346,7 +346,7 @@ export class NodeRuntime {
       strictReconfigCheck: this.#config.strictReconfigCheck,
       requestTimeoutMs: this.#requests.requestTimeoutMs,
       moveLeaderFrom: (id) => this.#transfer.from(id, 2 * this.#requests.electionTimeoutMs),
-      canUseJoint: () => this.#versions.allAreKvorum(),
+      canUseJoint: (mustAnswer) => this.#versions.allAreKvorum(mustAnswer),
     });
   }
 

@@ -43,8 +43,8 @@ export interface MemberChangesOptions {
    * holder is not part of does not depend on its log. Resolves also if it could not be moved.
    */
   readonly moveLeaderFrom: (id: NodeId) => Promise<void>;
-  /** Whether every member's /version says that it takes ConfChangeV2 (design decision 5). */
-  readonly canUseJoint: () => Promise<boolean>;
+  /** Whether every member's /version says that it takes ConfChangeV2 (design decision 5); `mustAnswer`: just now. */
+  readonly canUseJoint: (mustAnswer?: boolean) => Promise<boolean>;
 }
 
 /** A change of members that somebody asks for. */
@@ -258,17 +258,18 @@ export class MemberChanges {
 
   /**
    * Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. The exception is a
-   * new voter without which that phase could not be left, as the second of two: it may be an etcd.
+   * new voter without which that phase might not be left, as the second of two or beside a silent member: it may be an etcd.
    */
   async #changeFor(id: bigint, { changes, context }: Wish): Promise<ConfChange | ConfChangeV2> {
     const first = must(changes[0]);
     const member = this.#options.replica.machine.membership.member(first.nodeId);
+    const isNewVoter = first.type === ConfChangeType.AddNode && !member;
     const isSimple =
-      (first.type === ConfChangeType.AddNode && !member && !this.#areEnoughStarted(1)) ||
+      (isNewVoter && !this.#areEnoughStarted(1)) ||
       first.type === ConfChangeType.AddLearnerNode ||
       first.type === ConfChangeType.UpdateNode ||
       (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
-    if (!isSimple && (await this.#options.canUseJoint())) {
+    if (!isSimple && (await this.#options.canUseJoint(isNewVoter))) {
       const among = this.#voters().map((voter) => voter.id);
       return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, among) };
     }

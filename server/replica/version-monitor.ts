@@ -114,10 +114,12 @@ export class VersionMonitor {
     }
   }
 
-  /** Whether every member takes ConfChangeV2: only Kvorum's do (design decision 5). A member that cannot be asked counts as last heard. */
-  async allAreKvorum(): Promise<boolean> {
+  /** Whether every member takes ConfChangeV2: only Kvorum's do (design decision 5). A member that cannot be asked counts as last heard, unless all that have started `mustAnswer`. */
+  async allAreKvorum(mustAnswer = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
-    await this.#ask();
+    const started = replica.machine.membership.members.filter(({ id, name }) => id !== selfId && name !== "");
+    const answers = await this.#ask();
+    if (mustAnswer && answers.filter((answer) => answer !== undefined).length < started.length) return false;
     return replica.machine.membership.members.every(
       // One that has not started applies no entries yet; one that has and was never heard of may be etcd's.
       (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
@@ -126,33 +128,32 @@ export class VersionMonitor {
 
   async #decide(): Promise<void> {
     const { replica, propose } = this.#options;
-    const lowest = await this.#lowestVersion();
+    const versions = await this.#versions();
+    const [lowest] = versions;
     const { clusterVersion: current, downgrade } = replica.machine.membership;
     if (current === undefined) await propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
-    else if (downgrade.isEnabled) await this.#goBack(downgrade.targetVersion, current, lowest);
+    else if (downgrade.isEnabled) await this.#goBack(downgrade.targetVersion, current, versions.at(-1));
     else if (lowest !== undefined && compareVersions(lowest, current) > 0) {
       await propose({ clusterVersionSet: { ver: lowest } });
     }
   }
 
   /** To the version that a downgrade wants; once every member has it, the job is done. */
-  async #goBack(target: string, current: string, lowest: string | undefined): Promise<void> {
+  async #goBack(target: string, current: string, highest: string | undefined): Promise<void> {
     const { propose } = this.#options;
-    if (lowest === undefined) return;
+    if (highest === undefined) return;
     if (compareVersions(current, target) !== 0) await propose({ clusterVersionSet: { ver: target } });
-    else if (compareVersions(lowest, target) === 0) await propose({ downgradeInfoSet: { enabled: false } });
+    else if (compareVersions(highest, target) === 0) await propose({ downgradeInfoSet: { enabled: false } });
   }
 
-  /** Major and minor of the oldest member; undefined if one did not answer. */
-  async #lowestVersion(): Promise<string | undefined> {
-    const answers = await this.#ask();
-    if (answers.some((answer) => answer === undefined)) return undefined;
-    let lowest = storedText(this.#options.replica.machine.compatibility.release);
-    for (const answer of answers) {
-      const version = `${(answer?.etcdserver ?? "").split(".").slice(0, 2).join(".")}.0`;
-      if (compareVersions(version, lowest) < 0) lowest = version;
+  /** Major and minor of each member, the oldest first; none if one did not answer. */
+  async #versions(): Promise<readonly string[]> {
+    const versions = [storedText(this.#options.replica.machine.compatibility.release)];
+    for (const answer of await this.#ask()) {
+      if (!answer) return [];
+      versions.push(`${answer.etcdserver.split(".").slice(0, 2).join(".")}.0`);
     }
-    return lowest;
+    return versions.toSorted(compareVersions);
   }
 
   #ask(): Promise<readonly (PeerVersion | undefined)[]> {

@@ -92,15 +92,15 @@ describe("the cluster's version", () => {
   });
 });
 
-describe("a downgrade to 3.5", () => {
+describe("a downgrade to 3.6", () => {
   test.each<[string, readonly [string, string], readonly string[], readonly boolean[]]>([
-    ["makes 3.5 the cluster's version", ["3.6.0", "3.6.16"], ["3.5.0"], []],
-    ["waits for the members once that is so", ["3.5.0", "3.6.16"], [], []],
-    ["is done when all members are of that version", ["3.5.0", "3.5.9"], [], [false]],
+    ["makes 3.6 the cluster's version", ["3.7.0", "3.7.4"], ["3.6.0"], []],
+    ["waits for the last member once that is so", ["3.6.0", "3.7.4"], [], []],
+    ["is done when all members are of that version", ["3.6.0", "3.6.9"], [], [false]],
   ])("%s", async (_, [clusterVersion, theirs], expected, expectedJobs) => {
     const { machine, leadership, proposed, jobs } = monitorWith([answer(theirs), answer(theirs)]);
     machine.membership.setClusterVersion(clusterVersion);
-    machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
+    machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.6.0" });
     leadership.update(1n, true, 0);
     await turn();
     expect([proposed, jobs]).toEqual([expected, expectedJobs]);
@@ -169,6 +169,7 @@ describe("joint changes", () => {
     await monitor.allAreKvorum();
     said[1] = undefined;
     expect(await monitor.allAreKvorum()).toBe(true);
+    expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
   test("are used beside a member that has not started", async () => {
