@@ -131,7 +131,7 @@ export class Consensus implements Log {
       past: options.pastRemoval,
       hasHadLeader: () => this.#hasHadLeader,
     });
-    this.#rollback = new RollbackGuard({ logger, raft: this.#raft, log: this.#log, members: this.#members });
+    this.#rollback = new RollbackGuard({ ...options, raft: this.#raft, log: this.#log, members: this.#members });
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);

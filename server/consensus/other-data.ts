@@ -26,7 +26,7 @@ const SENTENCES: Readonly<Record<Exclude<DataDifference, "unlearned">, string>> 
     "a peer knows this member with another disk, and its cluster works without this member: if this one serves too, decide whose data " +
     "count, and stop the other side; if it does not, empty its data dir and start it with --initial-cluster-state=existing",
   history:
-    "a peer has other writes than this member under the same index and term, and is not heard: did members go on from older copies of " +
+    "a peer has other writes than this member under the same index, and is not heard: did members go on from older copies of " +
     "their data dirs? Keep a copy of both sides, and decide whose data count; the others join again with empty data dirs",
   "their-twin":
     "a second process calls as a member that answers at its own peer URLs, and is not heard: unless that member has just restarted, " +

@@ -1,4 +1,5 @@
 import { crc32c } from "../base/crc32c.ts";
+import { ExplainedError } from "../base/explained-error.ts";
 import { hexId, NO_NODE, type Index, type NodeId } from "../base/ids.ts";
 import type { LogComparison, LogEnd } from "../ports/log-comparison.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -19,7 +20,8 @@ export interface RollbackGuardOptions {
   /** What the WAL has synced. */
   readonly log: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
   readonly logger: Logger;
-  readonly members: Pick<KnownMembers, "isRemoved">;
+  readonly members: Pick<KnownMembers, "isKnown" | "isRemoved">;
+  readonly onFailure: (error: unknown) => void;
 }
 
 /**
@@ -44,8 +46,7 @@ export class RollbackGuard implements LogComparison {
 
   /** An index that this member's log never falls below; 0 while its peers know better. */
   appliedToRemember(): Index {
-    const { raft, log } = this.#options;
-    return this.#isOn ? 0 : Math.min(raft.basicStatus().applied, log.lastIndex());
+    return this.#isOn ? 0 : this.#applied;
   }
 
   /** A copy from a time when this member was the only voter would need nobody's vote. */
@@ -54,15 +55,18 @@ export class RollbackGuard implements LogComparison {
   }
 
   end(): LogEnd {
-    return this.#endAt(this.#options.log.lastIndex());
+    const { log } = this.#options;
+    return { ...this.#endAt(log.lastIndex()), appliedIndex: this.#applied, appliedTerm: log.term(this.#applied) ?? 0 };
   }
 
-  contradicts({ index, term, print }: LogEnd): boolean {
+  contradicts({ index, term, print, appliedIndex, appliedTerm }: LogEnd): boolean {
+    const committedTerm = appliedIndex <= this.#applied ? this.#options.log.term(appliedIndex) : undefined;
+    if (committedTerm !== undefined && appliedTerm !== 0 && committedTerm !== appliedTerm) return true;
     const ours = this.#endAt(index);
     return ours.term === term && ours.print !== print && ours.print !== 0 && print !== 0;
   }
 
-  onMet(peer: NodeId, end: LogEnd): boolean {
+  onMet(peer: NodeId, end: EntryId): boolean {
     const { raft, logger } = this.#options;
     this.#ends.set(peer, end);
     const match = raft.status().progress.get(peer)?.match ?? 0;
@@ -77,8 +81,12 @@ export class RollbackGuard implements LogComparison {
   }
 
   onRemembered(by: NodeId, applied: Index): void {
-    const { log, logger, members } = this.#options;
-    if (applied <= log.lastIndex() || members.isRemoved(by) || this.#witnesses.size >= MAX_WITNESSES) return;
+    const { log, logger, members, onFailure } = this.#options;
+    if (applied === 0 || members.isRemoved(by)) return;
+    // A lone leader knows every member that has ever heard it, unless it has elected itself on a copy before that one called.
+    if (!members.isKnown(by) && this.#hasCaughtUp() && this.#otherVoters().length === 0)
+      return onFailure(new ExplainedError(ledAlone(by)));
+    if (applied <= log.lastIndex() || this.#witnesses.size >= MAX_WITNESSES) return;
     if (!this.#isOn) {
       if (this.#hasCaughtUp()) return;
       logger.warn(
@@ -113,12 +121,17 @@ export class RollbackGuard implements LogComparison {
     logger.info("this member votes as any other again");
   }
 
+  get #applied(): Index {
+    const { raft, log } = this.#options;
+    return Math.min(raft.basicStatus().applied, log.lastIndex());
+  }
+
   get #isOn(): boolean {
     return this.#witnesses.size > 0;
   }
 
   /** Only requests have a print: founders may name each other differently in their first entries. */
-  #endAt(index: Index): LogEnd {
+  #endAt(index: Index): Pick<LogEnd, "index" | "term" | "print"> {
     const { log } = this.#options;
     const isHeld = index >= log.firstIndex() && index <= log.lastIndex();
     const entry = isHeld ? log.entries(index, index + 1, Infinity)?.[0] : undefined;
@@ -145,4 +158,12 @@ export class RollbackGuard implements LogComparison {
     const { id, configuration } = this.#options.raft.status();
     return [...jointVoters(configuration)].filter((voter) => voter !== id);
   }
+}
+
+function ledAlone(witness: NodeId): string {
+  return (
+    `this member leads alone on an older copy of its data dir: member ${hexId(witness)} has joined its cluster since. Keep the data dir ` +
+    "if anybody needs what was written here, then empty it and start with --initial-cluster-state=existing. If the copy is to " +
+    "take the cluster's place, stop the other members first"
+  );
 }

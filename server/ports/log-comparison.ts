@@ -6,6 +6,9 @@ export interface LogEnd {
   readonly term: Term;
   /** A checksum of its request; 0: it holds none, or is compacted. */
   readonly print: number;
+  /** The last entry that is applied, and so committed. */
+  readonly appliedIndex: Index;
+  readonly appliedTerm: Term;
 }
 
 /** What members tell each other of their logs before raft hears a message: raft takes it for granted that no disk goes back in time. */
@@ -15,7 +18,7 @@ export interface LogComparison {
   appliedToRemember(): Index;
   /** What a peer, who may be a stranger, remembers of that. */
   onRemembered(by: NodeId, applied: Index): void;
-  /** Whether this member has another request under the same index and term. */
+  /** Whether this member has another request under the same index and term, or has committed another entry. */
   contradicts(end: LogEnd): boolean;
   /** A process of a member is met for the first time. True if it lacks entries that it has acknowledged to this one. */
   onMet(peer: NodeId, end: LogEnd): boolean;

@@ -10,7 +10,7 @@ import type { EntryOutcome, LeaseTimeToLive, PeerHashKv, PeerVersion, RemoteMemb
  * "our-disk": this member has lost the one that the peer knew;
  * "outlived": so it has, and the peer's cluster works without it;
  * "unlearned": this member has joined again with an empty disk, and the peer is to hear that first;
- * "history": their logs have different entries under one index and term;
+ * "history": their logs have different entries under one index, which raft cannot mend;
  * "their-twin": a second process calls as the peer, beside the one at its URLs;
  * "our-twin": this process is such a second one.
  */

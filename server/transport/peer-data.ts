@@ -7,9 +7,9 @@ import { PeerProcesses, type PeerProcessesOptions } from "./peer-processes.ts";
 /** Which logs the other members have; a founder that comes with another one has lost its disk. */
 export interface PeerLogs {
   of(member: NodeId): string | undefined;
-  /** The first one that it was known with. */
+  /** The one that it founded the cluster with, if that is known. */
   firstOf(member: NodeId): string | undefined;
-  learn(member: NodeId, log: string): void;
+  learn(member: NodeId, log: string, isFounders: boolean): void;
   appliedBy(member: NodeId): Index;
   learnApplied(member: NodeId, applied: Index): void;
 }
@@ -32,7 +32,7 @@ const ORIGIN = "X-Kvorum-Data-Origin";
 const LOG = "X-Kvorum-Log";
 /** Which log the sender knows of whom it talks to. */
 const KNOWN_LOG = "X-Kvorum-Known-Log";
-/** The one that it knew first. */
+/** The one that that member founded the cluster with. */
 const FIRST_LOG = "X-Kvorum-First-Log";
 /** How far that member had applied its log, on whichever disk. */
 const KNOWN_APPLIED = "X-Kvorum-Known-Applied";
@@ -56,13 +56,15 @@ export class PeerData {
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { selfId, dataOrigin, log, logs, isLed } = this.#options;
     const known = peer === undefined ? undefined : logs?.of(peer);
+    const first = peer === undefined ? undefined : logs?.firstOf(peer);
     return {
+      ...(first !== undefined && { [FIRST_LOG]: first }),
       ...(dataOrigin !== undefined && { [ORIGIN]: dataOrigin }),
       ...(log !== undefined && { [LOG]: named(selfId, log), ...this.processes.headersFor(peer) }),
       ...(peer !== undefined &&
         known !== undefined && {
           [KNOWN_LOG]: named(peer, known),
-          [FIRST_LOG]: logs?.firstOf(peer) ?? known,
+
           [KNOWN_APPLIED]: String(logs?.appliedBy(peer)),
         }),
       ...(isLed() && { [IS_LED]: "true" }),
@@ -77,15 +79,15 @@ export class PeerData {
     const { selfId, dataOrigin, log, logs } = this.#options;
     const theirOrigin = headerOf(headers, ORIGIN);
     if (theirOrigin !== undefined && dataOrigin !== undefined && theirOrigin !== dataOrigin) return "beginning";
-    const ours = logIn(headers, KNOWN_LOG);
-    if (log !== undefined && ours?.member === selfId && ours.log !== log) {
-      if (dataOrigin === undefined || headerOf(headers, FIRST_LOG) === log) return "unlearned";
-      return headerOf(headers, IS_LED) === undefined ? "our-disk" : "outlived";
-    }
-    const theirs = logIn(headers, LOG);
-    if (theirOrigin === undefined || !theirs || logs?.of(theirs.member) === undefined) return undefined;
     // A founder's first disk may come back after a start without it: then it is an older copy.
-    return [logs.of(theirs.member), logs.firstOf(theirs.member)].includes(theirs.log) ? undefined : "their-disk";
+    const ours = logIn(headers, KNOWN_LOG);
+    const isUnknown = log !== undefined && ours?.member === selfId && ours.log !== log;
+    if (isUnknown && dataOrigin !== undefined && (headerOf(headers, FIRST_LOG) ?? log) !== log)
+      return headerOf(headers, IS_LED) === undefined ? "our-disk" : "outlived";
+    const theirs = logIn(headers, LOG);
+    const first = theirs && logs?.firstOf(theirs.member);
+    if (theirOrigin !== undefined && first !== undefined && theirs?.log !== first) return "their-disk";
+    return isUnknown ? "unlearned" : undefined;
   }
 
   /** The same for a peer of this cluster, whose log is then compared with this member's. */
@@ -117,7 +119,7 @@ export class PeerData {
     if (!logs || theirs?.member !== member) return;
     const known = logs.of(member);
     if (known === theirs.log) return;
-    logs.learn(member, theirs.log);
+    logs.learn(member, theirs.log, headerOf(headers, ORIGIN) !== undefined);
     if (known === undefined) return;
     onSetBack(member);
     onJoinedAgain(member);

@@ -4,7 +4,7 @@ import type { LogComparison, LogEnd } from "../ports/log-comparison.ts";
 import { headerOf } from "./network-identity.ts";
 
 const INCARNATION = "X-Kvorum-Incarnation";
-/** Index, term and print. */
+/** The numbers of a `LogEnd`. */
 const LOG_END = "X-Kvorum-Log-End";
 /** The incarnation whose log the sender's contradicts: only the longer of two logs can show that. */
 const CONTRADICTED = "X-Kvorum-Contradicted";
@@ -34,11 +34,11 @@ export class PeerProcesses {
 
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { incarnation, comparison } = this.#options;
-    const { index, term, print } = comparison.end();
+    const { index, term, print, appliedIndex, appliedTerm } = comparison.end();
     const contradicted = peer === undefined ? undefined : this.#contradicted.get(peer);
     return {
       [INCARNATION]: incarnation,
-      [LOG_END]: [index, term, print].join(" "),
+      [LOG_END]: [index, term, print, appliedIndex, appliedTerm].join(" "),
       ...(contradicted !== undefined && { [CONTRADICTED]: contradicted }),
     };
   }
@@ -73,6 +73,8 @@ export class PeerProcesses {
 }
 
 function logEndIn(headers: IncomingHttpHeaders): LogEnd | undefined {
-  const [, index, term, print] = /^(\d{1,15}) (\d{1,15}) (\d{1,10})$/.exec(headerOf(headers, LOG_END) ?? "") ?? [];
-  return index === undefined ? undefined : { index: Number(index), term: Number(term), print: Number(print) };
+  const text = headerOf(headers, LOG_END) ?? "";
+  if (!/^\d{1,15}(?: \d{1,15}){4}$/.test(text)) return undefined;
+  const [index = 0, term = 0, print = 0, appliedIndex = 0, appliedTerm = 0] = text.split(" ").map(Number);
+  return { index, term, print, appliedIndex, appliedTerm };
 }

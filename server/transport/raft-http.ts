@@ -113,7 +113,8 @@ export class RaftHttp {
     else if (difference) sendError(exchange, 412, "it has other data");
     if (from === undefined) return !difference;
     if (difference) handlers.onOtherData(from, difference);
-    else if (handlers.isKnown(from)) data.learn(from, headers);
+    // Two that both have other disks than before would wait for each other.
+    if ((!difference || difference === "unlearned") && handlers.isKnown(from)) data.learn(from, headers);
     return !difference;
   }
 

@@ -10,7 +10,8 @@ const FILE = "peers.json";
 
 interface KnownLog {
   readonly log: string;
-  readonly first: string;
+  /** The one that it founded the cluster with, if this member has seen that. */
+  readonly first: string | undefined;
   /** Of the member: a new disk does not take back what was acknowledged. */
   applied: Index;
 }
@@ -46,7 +47,7 @@ export class KnownLogs {
         readonly applied?: Record<string, Index>;
       };
       for (const [id, log] of Object.entries<string>(logs))
-        known.#logs.set(id, { log, first: first?.[id] ?? log, applied: applied?.[id] ?? 0 });
+        known.#logs.set(id, { log, first: first ? first[id] : log, applied: applied?.[id] ?? 0 });
     } catch (error) {
       logger.warn("what is known of the other members' logs cannot be read", { path, error: messageOf(error) });
     }
@@ -65,8 +66,12 @@ export class KnownLogs {
     return this.#logs.get(hexId(member))?.applied ?? 0;
   }
 
-  learn(member: NodeId, log: string): void {
-    this.#logs.set(hexId(member), { log, first: this.firstOf(member) ?? log, applied: this.appliedBy(member) });
+  learn(member: NodeId, log: string, isFounders: boolean): void {
+    this.#logs.set(hexId(member), {
+      log,
+      first: isFounders ? log : this.firstOf(member),
+      applied: this.appliedBy(member),
+    });
     this.#save();
   }
 

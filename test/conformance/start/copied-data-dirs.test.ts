@@ -77,11 +77,18 @@ test("a member catches up on an older copy, without its volume, and on that volu
   const cluster = await created(3);
   await cluster.start();
   const leader = await cluster.leader();
-  const member = cluster.members.find((each) => each !== leader)!;
+  const volatile = cluster.members.find((each) => each !== leader)!;
   const [backup, empty] = [join(cluster.folder, "backup"), join(cluster.folder, "empty")];
-  await copy(member, backup);
+  await copy(volatile, backup);
   mkdirSync(empty);
-  for (const disk of [backup, empty, backup]) {
+  const other = cluster.members.find((each) => each !== leader && each !== volatile)!;
+  // The other one never sees the volume before it comes back.
+  for (const [member, disk] of [
+    [volatile, backup],
+    [volatile, empty],
+    [other, empty],
+    [volatile, backup],
+  ] as const) {
     await expect.poll(() => member.client.put("key", disk)).toBeDefined();
     await member.kill();
     putBack(disk, member);
@@ -89,4 +96,6 @@ test("a member catches up on an older copy, without its volume, and on that volu
     await member.ready();
     expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
   }
+  await leader.stop();
+  await expect.poll(() => other.client.put("without the leader", "")).toBeDefined();
 });

@@ -27,10 +27,12 @@ function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVot
     group.elect(1n).propose([bytes("acknowledged")]);
     run(voters);
   }
-  const members = { isRemoved: (id: NodeId) => removed.has(id) };
+  const failures: unknown[] = [];
+  const members = { isKnown: (id: NodeId) => voters.includes(id), isRemoved: (id: NodeId) => removed.has(id) };
   for (const id of copies) {
     const guard = new RollbackGuard({
       members,
+      onFailure: (error) => void failures.push(error),
       raft: group.node(id),
       log: group.storages.get(id)!,
       logger: silentLogger,
@@ -39,7 +41,7 @@ function rolledBack(voters: readonly NodeId[], copies: readonly NodeId[], preVot
     guards.set(id, guard);
   }
   group.isDropped = (message) => guards.get(message.to)?.refuses(message) ?? false;
-  return { group, guards, removed, run };
+  return { group, guards, removed, failures, run };
 }
 
 test.each([
@@ -71,7 +73,7 @@ test("a copy of a lone voter does not lead before those who know better are remo
 test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
   const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
   expect(run([3n])).toEqual([]);
-  guards.get(2n)?.onMet(3n, { index: 2, term: 2, print: 0 });
+  guards.get(2n)?.onMet(3n, { index: 2, term: 2 });
   expect(run([3n])).toEqual([1n]);
 });
 
@@ -99,7 +101,28 @@ test("a leader takes back the heartbeat that would end a follower on an older co
   const { group, guards, run } = rolledBack([1n, 2n], [1n]);
   run([]);
   group.tick(1n, 1);
-  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { index, term: 2, print: 0 }))).toEqual([false, true]);
+  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { index, term: 2 }))).toEqual([false, true]);
   group.tick(1n, 1);
   expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
+});
+
+test("another term contradicts a log only where both have committed", () => {
+  const guard = rolledBack([1n, 2n], [1n]).guards.get(1n)!;
+  expect([2, 3].map((appliedIndex) => guard.contradicts({ ...guard.end(), appliedIndex, appliedTerm: 9 }))).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("a copy that has elected itself alone ends when a member calls that it has never known", () => {
+  const { guards, removed, failures, run } = rolledBack([1n], [1n]);
+  removed.add(WITNESS);
+  run([]);
+  for (const [by, applied] of [
+    [WITNESS, 100],
+    [7n, 0],
+    [8n, 1],
+  ] as const)
+    guards.get(1n)?.onRemembered(by, applied);
+  expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has joined") }]);
 });
