@@ -1,6 +1,5 @@
 import { Fifo } from "../base/fifo.ts";
-import { decodedBytes } from "../proto/message-walk.ts";
-import { STREAM_BYTES } from "../rpc/call-account.ts";
+import { STREAM_BYTES, requestBytes } from "../rpc/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
@@ -95,7 +94,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     if (request === undefined) return;
     const takesMany = this.method.kind === "bidi_streaming";
     if (!takesMany && this.#hasStarted) return;
-    const cost = decodedBytes(this.method.input, bytes) + MESSAGE_BYTES;
+    const cost = requestBytes(this.method, bytes) + MESSAGE_BYTES;
     this.#costs.push({ bytes: cost });
     this.memory.keep(cost);
     this.requests.push(request);

@@ -1,6 +1,5 @@
 import { DomainError } from "../base/domain-error.ts";
-import { decodedBytes } from "../proto/message-walk.ts";
-import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
+import { UNARY_CALL_BYTES, requestBytes } from "../rpc/call-account.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
@@ -60,7 +59,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.#hasRequest = true;
     const request = this.decode(bytes);
     if (request === undefined) return;
-    const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : decodedBytes(this.method.input, bytes);
+    const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
     if (size > SMALL_REQUEST_BYTES) this.memory.keep(size);
     this.begin(() => this.#answer(request));
   }

@@ -82,8 +82,7 @@ export function makeStateParts(
       log,
       onFailure,
       snapshotIndex: recovered.log.snapshot?.index ?? 0,
-      snapshotCount: config.snapshotCount,
-      snapshotBytes: config.logBytes,
+      ...config,
     }),
     indexSaver: new IndexSaver({
       replica,

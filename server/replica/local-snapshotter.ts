@@ -12,7 +12,7 @@ export interface LocalSnapshotterOptions {
   readonly snapshotIndex: Index;
   /** Applied entries between two snapshots, and their bytes. */
   readonly snapshotCount: number;
-  readonly snapshotBytes: number;
+  readonly logBytes: number;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -32,7 +32,7 @@ export class LocalSnapshotter {
   /** These are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
     for (const { data } of entries) this.#freshBytes += data?.length ?? 0;
-    if (this.#freshBytes >= this.#options.snapshotBytes) this.force();
+    if (this.#freshBytes >= this.#options.logBytes) this.force();
   }
 
   /** To be called after applying. */

@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import type { CallMemory } from "../base/call-memory.ts";
+import { decodedBytes } from "../proto/message-walk.ts";
 import { LEAST_SHARE_BYTES, type ClientMemory, type RoomWaiter } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import type { BoundMethod } from "./service.ts";
@@ -7,6 +8,11 @@ import type { BoundMethod } from "./service.ts";
 /** What an open call takes besides its headers and messages, roughly. */
 export const UNARY_CALL_BYTES = 4 * 1024;
 export const STREAM_BYTES = 12 * 1024;
+
+/** What a request is counted as: a few bytes on the wire may be many objects. */
+export function requestBytes({ input }: BoundMethod, wire: Uint8Array): number {
+  return decodedBytes(input, wire);
+}
 
 /** The size of an answer is known only once it is encoded, so the largest one that its method has given stands in for it. */
 const largestAnswers = new WeakMap<BoundMethod, number>();

@@ -24,19 +24,19 @@ export function rawCall<I extends DescMessage>(
 
 /** Clients at an address of their own, which send and never read. */
 export class GreedyHost {
-  readonly #url: URL;
+  readonly url: URL;
   readonly #address: string;
   readonly #sockets: Socket[] = [];
 
   constructor(url: string, address = "127.0.0.2") {
-    this.#url = new URL(url);
+    this.url = new URL(url);
     this.#address = address;
   }
 
   /** Sends the same bytes over each of so many new connections. */
   send(connections: number, bytes: Uint8Array): void {
     for (let i = 0; i < connections; i++) {
-      const socket = connect({ host: this.#url.hostname, port: Number(this.#url.port), localAddress: this.#address });
+      const socket = connect({ host: this.url.hostname, port: Number(this.url.port), localAddress: this.#address });
       socket.on("error", () => undefined);
       socket.pause();
       socket.write(bytes);

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "vitest";
 import { prefixOf } from "../../../server/grpc/message-reader.ts";
 import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
@@ -42,8 +43,11 @@ export const CAN_WAIT: Ways = {
   },
   async "unread observers of an election"(host, client) {
     const { ID: lease } = await client.call(Lease.method.leaseGrant, { TTL: 600n }, 60_000);
-    await client.call(Election.method.campaign, { name: KEY, lease, value: Buffer.alloc(1.4 * MEGABYTE) }, 60_000);
     host.post(600, "/v3/election/observe", `{"name":"a2V5"}`);
+    await expect
+      .poll(async () => (await fetch(new URL("/metrics", host.url))).text())
+      .toContain("mvcc_watcher_total 600");
+    await client.call(Election.method.campaign, { name: KEY, lease, value: Buffer.alloc(1.4 * MEGABYTE) }, 60_000);
   },
   "WebSocket fragments of one byte"(host) {
     const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");

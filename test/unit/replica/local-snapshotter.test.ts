@@ -52,7 +52,7 @@ describe("the local snapshotter", () => {
       flush: () => flusher.flush(),
       log: () => shortener,
       snapshotIndex: 0,
-      snapshotBytes: Infinity,
+      logBytes: Infinity,
       snapshotCount: 10,
     });
   });
