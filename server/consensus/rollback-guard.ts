@@ -81,10 +81,11 @@ export class RollbackGuard implements LogComparison {
   }
 
   onRemembered(by: NodeId, applied: Index): void {
-    const { log, logger, members, onFailure } = this.#options;
+    const { raft, log, logger, members, onFailure } = this.#options;
     if (applied === 0 || members.isRemoved(by)) return;
     // A lone leader knows every member that has ever heard it, unless it has elected itself on a copy before that one called.
-    if (!members.isKnown(by) && this.#hasCaughtUp() && this.#otherVoters().length === 0)
+    const isLeader = raft.basicStatus().role === "leader";
+    if (!members.isKnown(by) && isLeader && this.#hasCaughtUp() && this.#otherVoters().length === 0)
       return onFailure(new ExplainedError(ledAlone(by)));
     if (applied <= log.lastIndex() || this.#witnesses.size >= MAX_WITNESSES) return;
     if (!this.#isOn) {

@@ -27,9 +27,9 @@ export interface ForceOptions {
 }
 
 /**
- * Makes a cluster of one out of a member's log (--force-new-cluster):
- * the removal of all other members is appended, as committed, without asking anybody. The changes go the
- * way of any other once the member runs. Rejects with a BootstrapError if the member has no vote.
+ * Makes a cluster of one out of a member's log (--force-new-cluster): the removal of all other members is appended as
+ * committed. The changes go the way of any other once the member runs.
+ * Rejects with a BootstrapError if the member has no vote.
  */
 export async function forceNewCluster(options: ForceOptions): Promise<RecoveredLog> {
   const { selfId, wal, log, logger } = options;
