@@ -14,6 +14,9 @@ export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
 /** Revisions whose previous values are fetched at a time: each may be as large as a request. */
 const REVISIONS_COMPLETED = 8;
 
+/** Events that a stream answers for while it waits for room. Many streams may wait with the same ones, which count once. */
+const counted = new WeakSet<Event>();
+
 /** How a watcher wants its responses. */
 export interface ResponseForm {
   readonly wantsPrevious: boolean;
@@ -38,6 +41,7 @@ export class WatchSender {
   #makingBytes = 0;
   #backlogBytes = 0;
   #isDraining = false;
+  #isWaiting = false;
   #isClosed = false;
 
   constructor(options: WatchSenderOptions) {
@@ -47,7 +51,7 @@ export class WatchSender {
 
   /** Whether this stream may hold more than it does. */
   get hasRoom(): boolean {
-    return this.#memory?.hasRoom(0) ?? true;
+    return !this.#isWaiting && (this.#memory?.hasRoom(0) ?? true);
   }
 
   /** How much is queued. It counts while the client does not keep up: this stream may soon be the last one to hold it. */
@@ -73,7 +77,7 @@ export class WatchSender {
   }
 
   async #sendInRoom(response: WatchResponse, bytes: number, form: ResponseForm | undefined): Promise<void> {
-    if (!this.#takeRoom(bytes)) await this.#waitForRoom(bytes);
+    if (!this.#takeRoom(bytes)) await this.#waitForRoom(bytes, response);
     await this.#sendParts(response, form);
     this.#reserve(0);
   }
@@ -96,7 +100,7 @@ export class WatchSender {
       while (typeof completed === "number") {
         // Streams that held something while they wait could wait for each other.
         await flush();
-        await this.#waitForRoom(completed);
+        await this.#waitForRoom(completed, response);
         if (this.#isOver) return;
         completed = await withPreviousValues(node, group, () => true);
       }
@@ -145,9 +149,17 @@ export class WatchSender {
     return true;
   }
 
-  async #waitForRoom(bytes: number): Promise<void> {
+  async #waitForRoom(bytes: number, { events }: WatchResponse): Promise<void> {
+    const own = events.filter((event) => !counted.has(event));
+    const ownBytes = bytesIn(own);
+    for (const event of own) counted.add(event);
+    this.#memory?.keep(ownBytes);
+    this.#isWaiting = true;
     this.#makingBytes = bytes;
     await this.#memory?.waitForRoom(bytes);
+    this.#isWaiting = false;
+    this.#memory?.keep(0 - ownBytes);
+    for (const event of own) counted.delete(event);
   }
 
   #reserve(makingBytes: number): void {
