@@ -49,7 +49,7 @@ export function makeRequestParts(options: RequestPartsOptions): RequestParts {
       tallies: tallies.consensus,
       clock,
       nextId,
-      durations: tallies.requests,
+      durations: config.compatibility.hasLatencyMetrics ? tallies.requests : undefined,
       prefersRevocations: config.prefersRevocations,
       maxRequestBytes: config.maxRequestBytes,
       timeoutMs,

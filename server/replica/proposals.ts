@@ -55,7 +55,7 @@ export interface ProposalsOptions {
   readonly timeoutFault: () => Fault;
   /** Leases may still be revoked while up to twice as many entries wait to be applied. */
   readonly prefersRevocations?: boolean;
-  readonly durations?: OperationDurations;
+  readonly durations?: OperationDurations | undefined;
   readonly tallies?: ConsensusTallies | undefined;
 }
 

@@ -64,7 +64,6 @@ export class PeerData {
       ...(peer !== undefined &&
         known !== undefined && {
           [KNOWN_LOG]: named(peer, known),
-
           [KNOWN_APPLIED]: String(logs?.appliedBy(peer)),
         }),
       ...(isLed() && { [IS_LED]: "true" }),
