@@ -1,11 +1,13 @@
-import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
+import { hexId, NO_NODE, type ClusterId, type NodeId } from "../base/ids.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Command } from "./command.ts";
+import type { Leadership } from "./leadership.ts";
 
-/** How soon the member's own attributes are proposed again if that failed. */
-const PUBLISH_RETRY_MS = 100;
+const LOOK_MS = 100;
+/** For how many looks with a leader a proposal is waited for before another one follows it; twice as many each time. */
+const FIRST_PATIENCE = 5;
 
 export interface MemberPublisherOptions {
   readonly selfId: NodeId;
@@ -14,6 +16,7 @@ export interface MemberPublisherOptions {
   readonly clientUrls: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly leadership: Pick<Leadership, "leader">;
   readonly propose: (command: Command) => Promise<unknown>;
   /** What the replicated state says of this member; undefined: nothing yet. Its founders may have given it another name. */
   readonly attributes: () => Pick<Member, "name" | "clientUrls"> | undefined;
@@ -23,12 +26,18 @@ export interface MemberPublisherOptions {
 export class MemberPublisher {
   readonly #options: MemberPublisherOptions;
   readonly #published = Promise.withResolvers<undefined>();
+  /** A member that starts again is named by its own data: that says nothing of the cluster. */
+  readonly #wasKnown: boolean;
+  #underWay = 0;
+  #ledLooks = 0;
+  #patience = FIRST_PATIENCE;
+  #isApplied = false;
   #isStopped = false;
 
   constructor(options: MemberPublisherOptions) {
     this.#options = options;
-    this.#publish();
-    if (!this.#isKnown()) this.#look();
+    this.#wasKnown = this.#isKnown();
+    this.#look();
   }
 
   /** Resolves once the cluster knows. */
@@ -41,11 +50,17 @@ export class MemberPublisher {
   }
 
   /**
-   * What a new member proposes may reach it within the database that the leader sends, and then nobody tells that it was applied.
+   * A proposal may be lost with its leader, or come back within the database that the leader sends. Nobody tells of either before it
+   * times out, and the member serves nobody meanwhile. It does no harm to be applied twice.
    */
   #look(): void {
-    if (this.#isKnown()) this.#published.resolve(undefined);
-    else if (!this.#isStopped) this.#options.clock.after(PUBLISH_RETRY_MS, () => this.#look());
+    if (this.#isStopped || this.#isApplied) return;
+    if (!this.#wasKnown && this.#isKnown()) return this.#onApplied();
+    const { clock, leadership } = this.#options;
+    const isOverdue = leadership.leader !== NO_NODE && ++this.#ledLooks > this.#patience;
+    if (isOverdue) this.#patience *= 2;
+    if (isOverdue || this.#underWay === 0) this.#publish();
+    clock.after(LOOK_MS, () => this.#look());
   }
 
   #isKnown(): boolean {
@@ -55,19 +70,24 @@ export class MemberPublisher {
   }
 
   #publish(): void {
-    const { selfId, clusterId, name, clientUrls, clock, logger, propose } = this.#options;
+    const { selfId, name, clientUrls, propose } = this.#options;
     const memberAttributes = { name, clientUrls: [...clientUrls] };
+    this.#underWay++;
+    this.#ledLooks = 0;
     propose({ clusterMemberAttrSet: { memberID: selfId, memberAttributes } }).then(
-      () => {
-        this.#published.resolve(undefined);
-        logger.info("published local member to cluster through raft", {
-          "local-member-id": hexId(selfId),
-          "cluster-id": hexId(clusterId),
-        });
-      },
-      () => {
-        if (!this.#isStopped) clock.after(PUBLISH_RETRY_MS, () => this.#publish());
-      },
+      () => this.#onApplied(),
+      () => this.#underWay--,
     );
+  }
+
+  #onApplied(): void {
+    if (this.#isApplied) return;
+    this.#isApplied = true;
+    const { selfId, clusterId, logger } = this.#options;
+    this.#published.resolve(undefined);
+    logger.info("published local member to cluster through raft", {
+      "local-member-id": hexId(selfId),
+      "cluster-id": hexId(clusterId),
+    });
   }
 }

@@ -7,20 +7,22 @@ const OWN = { name: "m1", clientUrls: ["http://m1:2379"] };
 
 function setUp(attributes: typeof OWN | undefined) {
   const clock = new ManualClock();
-  const state = { attributes };
+  const state = { attributes, leader: 0n };
   const proposal = Promise.withResolvers<void>();
+  const propose = vi.fn(() => proposal.promise);
   const publisher = new MemberPublisher({
     clock,
     selfId: 1n,
     clusterId: 2n,
     ...OWN,
     logger: silentLogger,
-    propose: () => proposal.promise,
+    propose,
+    leadership: state,
     attributes: () => state.attributes,
   });
   const isPublished = vi.fn();
   void publisher.published.then(isPublished);
-  return { clock, state, proposal, isPublished };
+  return { clock, state, proposal, propose, isPublished };
 }
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
@@ -48,4 +50,18 @@ test("one that starts again is there when the cluster has heard of it anew", asy
   proposal.resolve();
   await settle();
   expect(isPublished).toHaveBeenCalled();
+});
+
+test("a proposal that a leader does not answer is followed by another, less and less often", async () => {
+  const { clock, state, proposal, propose } = setUp(OWN);
+  const proposalsAfter = (ms: number): number => {
+    clock.advance(ms);
+    return propose.mock.calls.length;
+  };
+  expect(proposalsAfter(5000)).toBe(1);
+  state.leader = 3n;
+  expect([500, 100, 1000, 100].map(proposalsAfter)).toEqual([1, 2, 2, 3]);
+  proposal.resolve();
+  await settle();
+  expect(proposalsAfter(10_000)).toBe(3);
 });
