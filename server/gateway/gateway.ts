@@ -14,7 +14,7 @@ import { acceptWebSocket, headersOfWebSocket, type WebSocketConnection } from ".
 const ANSWERED = { "Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc" } as const;
 const NOT_FOUND = { code: Code.NOT_FOUND, message: "Not Found" } as const;
 const WRONG_METHOD = { code: Code.UNIMPLEMENTED, message: "Method Not Allowed" } as const;
-/** The most that frames a piece of a body: the head of a chunk, or of a WebSocket message. */
+/** The most that frames a piece of a body: the head of a chunk. */
 const FRAMING_BYTES = 32;
 
 /** Every method by JSON over HTTP, under `/v3/`; streams also over WebSockets. The methods do not know it. */
@@ -62,7 +62,12 @@ export class Gateway {
   /** Takes over a connection that asks for a WebSocket: texts in are requests, texts out are what HTTP would answer line by line. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const method = this.#methods.get(pathOf(request));
-    const connection = method && acceptWebSocket(request, socket, head, 4 * this.#options.maxReceiveBytes);
+    const connection =
+      method &&
+      acceptWebSocket(request, socket, head, {
+        maxMessageBytes: 4 * this.#options.maxReceiveBytes,
+        onOverhead: (bytes) => this.#options.accounts.onParsed(request.socket, bytes),
+      });
     if (!connection) {
       socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
       return;

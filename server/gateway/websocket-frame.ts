@@ -40,6 +40,11 @@ export class FrameReader {
     this.#maxMessageBytes = maxMessageBytes;
   }
 
+  /** What has come, and is no whole message yet. */
+  get heldBytes(): number {
+    return this.#length + (this.#parts ? this.#partsBytes : 0);
+  }
+
   *push(bytes: Buffer): Generator<WebSocketMessage> {
     this.#chunks.push(bytes);
     this.#length += bytes.length;

@@ -21,12 +21,19 @@ export interface WebSocketConnection {
   onClose(run: () => void): void;
 }
 
-/** Answers the handshake; undefined if it is none. Messages beyond the limit end the connection. */
+export interface WebSocketOptions {
+  /** A longer message ends the connection. */
+  readonly maxMessageBytes: number;
+  /** So many bytes were read that are in no text: pings, pongs and the heads of frames. */
+  readonly onOverhead: (bytes: number) => void;
+}
+
+/** Answers the handshake; undefined if it is none. */
 export function acceptWebSocket(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
-  maxMessageBytes: number,
+  options: WebSocketOptions,
 ): WebSocketConnection | undefined {
   const { upgrade, "sec-websocket-key": key, "sec-websocket-version": version } = request.headers;
   if (upgrade?.toLowerCase() !== "websocket" || key === undefined || version !== "13") return undefined;
@@ -36,7 +43,7 @@ export function acceptWebSocket(
   // Browsers cannot set headers, so a token comes as a protocol; the client wants to hear it again.
   if (request.headers["sec-websocket-protocol"]?.startsWith("Bearer")) lines.push("Sec-WebSocket-Protocol: Bearer");
   socket.write(`${lines.join("\r\n")}\r\n\r\n`);
-  return new Connection(socket, head, maxMessageBytes);
+  return new Connection(socket, head, options);
 }
 
 /** What a method may know of the request: where it comes from, and a token from the protocol or the cookie. */
@@ -56,11 +63,13 @@ class Connection implements WebSocketConnection {
   readonly texts: Readable;
   readonly #socket: Duplex;
   readonly #frames: FrameReader;
+  readonly #onOverhead: WebSocketOptions["onOverhead"];
   #isClosed = false;
   /** The method has not taken yet what has come. */
   #isFull = false;
 
-  constructor(socket: Duplex, head: Buffer, maxMessageBytes: number) {
+  constructor(socket: Duplex, head: Buffer, { maxMessageBytes, onOverhead }: WebSocketOptions) {
+    this.#onOverhead = onOverhead;
     this.#socket = socket;
     this.#frames = new FrameReader(maxMessageBytes);
     this.texts = new Readable({
@@ -132,9 +141,11 @@ class Connection implements WebSocketConnection {
   }
 
   #answer(bytes: Buffer): void {
+    let overhead = this.#frames.heldBytes + bytes.length;
     for (const message of this.#frames.push(bytes)) {
       switch (message.kind) {
         case "text":
+          overhead -= message.text.length;
           if (!this.texts.push(`${message.text}\n`)) this.#isFull = true;
           break;
         case "ping":
@@ -148,5 +159,6 @@ class Connection implements WebSocketConnection {
           return;
       }
     }
+    this.#onOverhead(overhead - this.#frames.heldBytes);
   }
 }

@@ -1,6 +1,9 @@
+import type { IncomingMessage } from "node:http";
+import { Duplex } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { FrameReader, frameOf, Opcode, type WebSocketMessage } from "../../../server/gateway/websocket-frame.ts";
+import { acceptWebSocket } from "../../../server/gateway/websocket.ts";
 
 const MASK = Buffer.from([1, 2, 3, 4]);
 
@@ -71,4 +74,20 @@ describe("frames of a WebSocket", () => {
   test("a goodbye is told", () => {
     expect(read(masked(Opcode.Close, Buffer.alloc(0)))).toEqual([{ kind: "close" }]);
   });
+});
+
+test("all that a WebSocket has read is a text, a part of one, or given back", () => {
+  const headers = { upgrade: "websocket", "sec-websocket-key": "key", "sec-websocket-version": "13" };
+  const socket = new Duplex({ read: () => undefined, write: (_bytes, _encoding, done) => done() });
+  const bytes = Buffer.concat([
+    masked(Opcode.Ping, Buffer.alloc(100)),
+    masked(Opcode.Text, Buffer.from("whole")),
+    masked(Opcode.Pong, Buffer.alloc(100)),
+    masked(Opcode.Text, Buffer.from("part"), false),
+  ]);
+  let held = bytes.length;
+  const options = { maxMessageBytes: 1000, onOverhead: (count: number) => void (held -= count) };
+  acceptWebSocket({ headers } as IncomingMessage, socket, bytes.subarray(0, 50), options);
+  socket.emit("data", bytes.subarray(50));
+  expect(held).toBe("whole".length + "part".length);
 });
