@@ -117,9 +117,9 @@ export class VersionMonitor {
   /** Whether every member takes ConfChangeV2: only Kvorum's do (design decision 5). A member that cannot be asked counts as last heard, unless all that have started `mustAnswer`. */
   async allAreKvorum(mustAnswer = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
-    const started = replica.machine.membership.members.filter(({ id, name }) => id !== selfId && name !== "");
-    const answers = await this.#ask();
-    if (mustAnswer && answers.filter((answer) => answer !== undefined).length < started.length) return false;
+    const others = this.#others();
+    const answers = await this.#ask(others);
+    if (mustAnswer && others.some(({ name }, at) => name !== "" && !answers[at])) return false;
     return replica.machine.membership.members.every(
       // One that has not started applies no entries yet; one that has and was never heard of may be etcd's.
       (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
@@ -156,9 +156,13 @@ export class VersionMonitor {
     return versions.toSorted(compareVersions);
   }
 
-  #ask(): Promise<readonly (PeerVersion | undefined)[]> {
-    const { selfId, replica, calls } = this.#options;
-    const others = replica.machine.membership.members.filter((member) => member.id !== selfId);
+  #others() {
+    const { selfId, replica } = this.#options;
+    return replica.machine.membership.members.filter(({ id }) => id !== selfId);
+  }
+
+  #ask(others = this.#others()): Promise<readonly (PeerVersion | undefined)[]> {
+    const { calls } = this.#options;
     return Promise.all(
       others.map(async (member) => {
         try {
