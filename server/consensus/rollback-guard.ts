@@ -38,6 +38,8 @@ export class RollbackGuard implements LogComparison {
   readonly #witnesses = new Set<NodeId>();
   /** Where the other voters' logs end, as they said when they were met or asked for votes. */
   readonly #ends = new Map<NodeId, EntryId>();
+  /** Of the peer that has applied the most: a copy may name voters that have been removed since. */
+  #furthest: LogEnd | undefined;
   #leaderCommit: Index = 0;
 
   constructor(options: RollbackGuardOptions) {
@@ -55,8 +57,13 @@ export class RollbackGuard implements LogComparison {
   }
 
   end(): LogEnd {
-    const { log } = this.#options;
-    return { ...this.#endAt(log.lastIndex()), appliedIndex: this.#applied, appliedTerm: log.term(this.#applied) ?? 0 };
+    const { raft, log } = this.#options;
+    return {
+      ...this.#endAt(log.lastIndex()),
+      appliedIndex: this.#applied,
+      appliedTerm: log.term(this.#applied) ?? 0,
+      voters: [...jointVoters(raft.status().configuration)],
+    };
   }
 
   contradicts({ index, term, print, appliedIndex, appliedTerm }: LogEnd): boolean {
@@ -66,9 +73,10 @@ export class RollbackGuard implements LogComparison {
     return ours.term === term && ours.print !== print && ours.print !== 0 && print !== 0;
   }
 
-  onMet(peer: NodeId, end: EntryId): boolean {
+  onMet(peer: NodeId, end: LogEnd): boolean {
     const { raft, logger } = this.#options;
     this.#ends.set(peer, end);
+    if (end.voters.length > 0 && end.appliedIndex > (this.#furthest?.appliedIndex ?? 0)) this.#furthest = end;
     const match = raft.status().progress.get(peer)?.match ?? 0;
     if (end.index >= match) return false;
     logger.warn("a peer has come back without entries that it had acknowledged, and is sent them again", {
@@ -151,8 +159,15 @@ export class RollbackGuard implements LogComparison {
   #isNewest(end: EntryId): boolean {
     return this.#otherVoters().every((id) => {
       const theirs = this.#ends.get(id);
-      return theirs !== undefined && isUpToDate(end, theirs);
+      return theirs === undefined ? this.#hasLeft(id, end) : isUpToDate(end, theirs);
     });
+  }
+
+  /** Whether a voter is known to have been removed, by an entry that a log with this end has. */
+  #hasLeft(voter: NodeId, end: EntryId): boolean {
+    if (!this.#furthest) return false;
+    const { appliedIndex: index, appliedTerm: term, voters } = this.#furthest;
+    return index > this.#applied && !voters.includes(voter) && isUpToDate(end, { index, term });
   }
 
   #otherVoters(): readonly NodeId[] {

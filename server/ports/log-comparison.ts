@@ -9,6 +9,8 @@ export interface LogEnd {
   /** The last entry that is applied, and so committed. */
   readonly appliedIndex: Index;
   readonly appliedTerm: Term;
+  /** The voters as of that entry; none: the member has not said, or has applied nothing. */
+  readonly voters: readonly NodeId[];
 }
 
 /** What members tell each other of their logs before raft hears a message: raft takes it for granted that no disk goes back in time. */

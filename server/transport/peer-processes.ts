@@ -1,11 +1,12 @@
 import type { IncomingHttpHeaders } from "node:http";
-import type { NodeId } from "../base/ids.ts";
+import { hexId, type NodeId } from "../base/ids.ts";
 import type { LogComparison, LogEnd } from "../ports/log-comparison.ts";
-import { headerOf } from "./network-identity.ts";
+import { headerOf, parseHexId } from "./network-identity.ts";
 
 const INCARNATION = "X-Kvorum-Incarnation";
 /** The numbers of a `LogEnd`. */
 const LOG_END = "X-Kvorum-Log-End";
+const VOTERS = "X-Kvorum-Voters";
 /** The incarnation whose log the sender's contradicts: only the longer of two logs can show that. */
 const CONTRADICTED = "X-Kvorum-Contradicted";
 
@@ -34,11 +35,12 @@ export class PeerProcesses {
 
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { incarnation, comparison } = this.#options;
-    const { index, term, print, appliedIndex, appliedTerm } = comparison.end();
+    const { index, term, print, appliedIndex, appliedTerm, voters } = comparison.end();
     const contradicted = peer === undefined ? undefined : this.#contradicted.get(peer);
     return {
       [INCARNATION]: incarnation,
       [LOG_END]: [index, term, print, appliedIndex, appliedTerm].join(" "),
+      [VOTERS]: voters.map(hexId).join(" "),
       ...(contradicted !== undefined && { [CONTRADICTED]: contradicted }),
     };
   }
@@ -76,5 +78,6 @@ function logEndIn(headers: IncomingHttpHeaders): LogEnd | undefined {
   const text = headerOf(headers, LOG_END) ?? "";
   if (!/^\d{1,15}(?: \d{1,15}){4}$/.test(text)) return undefined;
   const [index = 0, term = 0, print = 0, appliedIndex = 0, appliedTerm = 0] = text.split(" ").map(Number);
-  return { index, term, print, appliedIndex, appliedTerm };
+  const voters = (headerOf(headers, VOTERS) ?? "").split(" ").flatMap((id) => parseHexId(id) ?? []);
+  return { index, term, print, appliedIndex, appliedTerm, voters };
 }

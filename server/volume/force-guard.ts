@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { hexId, type ClusterId, type Index } from "../base/ids.ts";
+import { hexId, NO_NODE, type ClusterId, type Index } from "../base/ids.ts";
 import type { PeerAddress } from "../ports/network.ts";
 import { BootstrapError } from "./bootstrap.ts";
 import { writeDurableFile } from "./durable-file.ts";
@@ -13,7 +13,10 @@ const ANSWER_MS = 2000;
 /** How long the members that run have to elect a leader: this one may have been theirs until a moment ago. */
 const ELECTION_MS = 5000;
 
-type World = Pick<RecoverOptions, "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster">;
+type World = Pick<
+  RecoverOptions,
+  "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "earlyCallers"
+>;
 
 interface Forcing {
   readonly clusterId: ClusterId;
@@ -39,7 +42,7 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
   }
   logger.info("--force-new-cluster: checking that the other members have no quorum");
   const answers = await Promise.all(
-    others.map(async (member) => ({
+    [...others, ...(await strangers(others, world))].map(async (member) => ({
       ...member,
       ...(await calls.members(member.peerUrls, ANSWER_MS).catch(() => undefined)),
     })),
@@ -62,8 +65,16 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
   );
 }
 
+/** Members that have joined since these data were written are known by their calls. */
+async function strangers(known: readonly PeerAddress[], { earlyCallers }: World): Promise<readonly PeerAddress[]> {
+  const urls = (await earlyCallers?.()) ?? [];
+  return urls
+    .filter((url) => !known.some(({ peerUrls }) => peerUrls.includes(url)))
+    .map((url) => ({ id: NO_NODE, peerUrls: [url] }));
+}
+
 function named({ id, peerUrls }: PeerAddress): string {
-  return `member ${hexId(id)} at ${peerUrls.join(",")}`;
+  return `${id === NO_NODE ? "the member" : `member ${hexId(id)}`} at ${peerUrls.join(",")}`;
 }
 
 /** Records for the next start whether this one had the flag. */

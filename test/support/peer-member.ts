@@ -42,7 +42,7 @@ export const silentLogger: Logger = {
 
 /** Has nothing, and minds nothing. */
 export const emptyLog: PeerHandlers["comparison"] = {
-  end: () => ({ index: 0, term: 0, print: 0, appliedIndex: 0, appliedTerm: 0 }),
+  end: () => ({ index: 0, term: 0, print: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
   appliedToRemember: () => 0,
   onRemembered: () => undefined,
   contradicts: () => false,

@@ -1,12 +1,13 @@
 import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { Cluster as Members } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { hashAgreement } from "../../support/hash-agreement.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-async function created(size: number): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size });
+async function created(size: number, flags: readonly string[] = []): Promise<Cluster> {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size, flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
 }
@@ -24,11 +25,11 @@ function putBack(backup: string, { dataDir }: ClusterMember): void {
   cpSync(backup, dataDir, { recursive: true });
 }
 
-function leastRememberedBy({ dataDir }: ClusterMember): number {
+function rememberedBy({ dataDir }: ClusterMember): readonly number[] {
   const { applied } = JSON.parse(readFileSync(join(dataDir, "member/peers.json"), "utf8")) as {
     applied: Record<string, number>;
   };
-  return Object.values(applied).reduce((a, b) => Math.min(a, b));
+  return Object.values(applied);
 }
 
 test("a member on an older copy of its data dir does not help to outvote what it acknowledged", async () => {
@@ -39,7 +40,7 @@ test("a member on an older copy of its data dir does not help to outvote what it
   await copy(copied, backup);
   await expect.poll(() => holder.client.put("since the copy", "")).toBeDefined();
   const { raftIndex } = await holder.client.status();
-  await expect.poll(() => leastRememberedBy(late)).toBeGreaterThanOrEqual(raftIndex);
+  await expect.poll(() => rememberedBy(late).filter((index) => index >= raftIndex)).toHaveLength(2);
   await late.stop();
   await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   await Promise.all([holder.kill(), copied.kill()]);
@@ -56,6 +57,46 @@ test("a member on an older copy of its data dir does not help to outvote what it
   await copied.logged("votes as any other again");
   for (const { client } of cluster.members)
     expect((await client.range({ key: Buffer.from("acknowledged") }, 10_000)).count).toBe(1n);
+});
+
+test("a copy does not wait for a voter that has been removed since", async () => {
+  const cluster = await created(3, ["--strict-reconfig-check=false"]);
+  await cluster.start();
+  const [holder, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  const backup = join(cluster.folder, "backup");
+  await copy(copied, backup);
+  const { header } = await removed.client.status();
+  await holder.client.call(Members.method.memberRemove, { ID: header!.memberId });
+  await removed.kill();
+  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
+  const { raftIndex } = await holder.client.status();
+  await expect.poll(() => rememberedBy(holder).some((index) => index >= raftIndex)).toBe(true);
+  await Promise.all([holder.kill(), copied.kill()]);
+
+  putBack(backup, copied);
+  for (const member of [holder, copied]) member.start();
+  await copied.logged("votes as any other again");
+  await copied.ready();
+  expect((await copied.client.range({ key: Buffer.from("acknowledged") })).count).toBe(1n);
+});
+
+test("--force-new-cluster on a copy is refused beside a member that has joined since", async () => {
+  const cluster = await created(2, ["--strict-reconfig-check=false"]);
+  await cluster.start();
+  const [copied, former] = cluster.members as [ClusterMember, ClusterMember];
+  const backup = join(cluster.folder, "backup");
+  await copy(copied, backup);
+  const newcomer = await cluster.add(async (peerUrl) => {
+    await copied.client.call(Members.method.memberAdd, { peerURLs: [peerUrl] });
+    return [copied, former];
+  });
+  newcomer.start();
+  await newcomer.ready();
+  await Promise.all([copied.kill(), former.kill()]);
+  putBack(backup, copied);
+  // Members listen for longer where their peers are not on loopback; a busy machine needs that time.
+  copied.start("--force-new-cluster", "--initial-advertise-peer-urls=http://192.0.2.1:2380");
+  await expect(copied.ready()).rejects.toThrow(`the member at ${newcomer.peerUrl} has applied`);
 });
 
 test("a copy that runs beside the original is not heard", async () => {

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../server/base/ids.ts";
 import { RollbackGuard } from "../../../server/consensus/rollback-guard.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
-import { silentLogger } from "../../support/peer-member.ts";
+import { emptyLog, silentLogger } from "../../support/peer-member.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 const WITNESS = 9n;
@@ -73,8 +73,19 @@ test("a copy of a lone voter does not lead before those who know better are remo
 test("a voter that asks for no votes is not waited for if it has said where its log ends", () => {
   const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
   expect(run([3n])).toEqual([]);
-  guards.get(2n)?.onMet(3n, { index: 2, term: 2 });
+  guards.get(2n)?.onMet(3n, { ...emptyLog.end(), index: 2, term: 2 });
   expect(run([3n])).toEqual([1n]);
+});
+
+test.each([
+  ["has been removed since", { appliedIndex: 3, voters: [1n, 2n] }, [1n]],
+  ["is one still", { appliedIndex: 3, voters: [1n, 2n, 3n] }, []],
+  ["had not joined yet", { appliedIndex: 1, voters: [1n, 2n] }, []],
+  ["is not spoken of", { appliedIndex: 3, voters: [] }, []],
+])("a copy waits for a voter that is away, unless a peer has applied its removal: one that %s", (_, said, leaders) => {
+  const { guards, run } = rolledBack([1n, 2n, 3n], [2n]);
+  guards.get(2n)?.onMet(1n, { index: 3, term: 2, print: 0, appliedTerm: 2, ...said });
+  expect(run([3n])).toEqual(leaders);
 });
 
 test("a copy has not caught up while its leader has committed more", () => {
@@ -101,7 +112,10 @@ test("a leader takes back the heartbeat that would end a follower on an older co
   const { group, guards, run } = rolledBack([1n, 2n], [1n]);
   run([]);
   group.tick(1n, 1);
-  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { index, term: 2 }))).toEqual([false, true]);
+  expect([4, 2].map((index) => guards.get(1n)?.onMet(2n, { ...emptyLog.end(), index, term: 2 }))).toEqual([
+    false,
+    true,
+  ]);
   group.tick(1n, 1);
   expect(group.node(1n).ready().messages).toMatchObject([{ type: MessageType.Heartbeat, commit: 0 }]);
 });
