@@ -44,9 +44,13 @@ export class ServerTls {
 
   /** Lets the server show what is in the files when a connection comes in. */
   attach(server: TlsServer): void {
+    // Each port has its own context: another one may have been the first to see the new files.
+    let shown: FreshMaterial["current"] | undefined;
     // Before the listener of node:tls, which takes the context as it is then.
     server.prependListener("connection", () => {
-      if (this.#material.refresh()) server.setSecureContext(this.#context());
+      this.#material.refresh();
+      if (shown !== this.#material.current) server.setSecureContext(this.#context());
+      shown = this.#material.current;
     });
   }
 

@@ -8,7 +8,9 @@ import { strictGuard } from "./strict-guard.ts";
 const ANSWER = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nhello";
 
 /** A port of a member that answers every request with "hello"; `rejections` says whom it sent away and why. */
-export async function listenTls(files: TlsFiles): Promise<{ readonly port: number; readonly rejections: string[] }> {
+export async function listenTls(
+  files: TlsFiles | ServerTls,
+): Promise<{ readonly port: number; readonly rejections: string[] }> {
   const rejections: string[] = [];
   const listener = new SharedListener(
     {
@@ -17,7 +19,7 @@ export async function listenTls(files: TlsFiles): Promise<{ readonly port: numbe
       http2: (socket) => socket.destroy(),
       onRejected: (error) => rejections.push(error.message),
     },
-    new ServerTls(files, silentLogger),
+    files instanceof ServerTls ? files : new ServerTls(files, silentLogger),
   );
   await listener.listen({ host: "127.0.0.1", port: 0 });
   onTestFinished(() => {

@@ -85,6 +85,16 @@ test("new connections see a certificate that was replaced; a broken one leaves t
   expect(await askTls(port, trusting)).toBe("again");
 });
 
+test("a certificate that was replaced is shown on every port, not only on the first that is called", async () => {
+  const { authority, server } = await chain();
+  const tls = new ServerTls(server, silentLogger);
+  const ports = [await listenTls(tls), await listenTls(tls)];
+  for (const name of ["renewed", "again"]) {
+    await authority.issue("server", ["127.0.0.1"], name);
+    for (const { port } of ports) expect(await askTls(port, client({ trustedCaFile: authority.caFile }))).toBe(name);
+  }
+});
+
 test("a client's new connections use an authority that was replaced", async () => {
   const { folder, authority, server } = await chain();
   const { port } = await listenTls(server);
