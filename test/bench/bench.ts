@@ -8,28 +8,27 @@ import { serverBinary, SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import type { BenchmarkRun, Operation } from "./benchmark-tool.ts";
 import { ceiling } from "./ceiling.ts";
-import { syncsPerPut } from "./fsyncs-per-put.ts";
-import { idleCluster, timesToReady } from "./idle-cluster.ts";
+import { MAX_P99_RATIO } from "./floors.ts";
 import { measureCluster, type Loads, type Measurement } from "./measure-cluster.ts";
-import { markdownTable, median, mib, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
+import { otherExperiments } from "./other-figures.ts";
+import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
 
 const HELP = `npm run bench -- [options]
 
 etcd's own load generator against real etcd and Kvorum, in alternating rounds of one run, each on a fresh cluster: puts
 of 16-byte keys and 256-byte values, ranges of one key, linearizable and serializable, with 1 and 3 members and 1, 100 and
 1000 clients on 1, 10 and 100 connections; beside each, empty calls over the same transport. The same with certificates on both
-sides; lists of 1000 keys, mixed transactions, watches, leases and STM. Then syncs per put, idle CPU and memory, and time to
-ready. Results are written as JSON and markdown to --out.
+sides; lists of 1000 keys, mixed transactions, watches, leases and STM. Then syncs per put, idle CPU, memory, starts, and
+writes while members are killed. Results are written as JSON and markdown to --out.
 
   --short           one member with 100 clients and one case of three members; for CI
-  --rounds N        rounds whose median counts (default 3, short 1)
+  --rounds N        rounds whose median counts (default 5, short 1)
   --scale F         requests of each run times F (default 1)
-  --only TEXT       only cases whose name holds TEXT, as "1 put 100" (members, operation, clients)
+  --only REGEXP     only what it matches, as "1 put 100" (members, operation, clients) or "start|RSS"; writes nothing
   --server NAME     ${SERVER_HELP}
   --out FOLDER      default test/bench/results; "none" writes nothing
 
-Fails when a figure misses its floor beside etcd's (test/bench/floors.ts), at 0.1 syncs per put, and when three members are
-not ready in 2 s.
+Fails when a figure misses its floor beside etcd's (test/bench/floors.ts, test/bench/other-figures.ts).
 `;
 
 const { values } = parseArgs({
@@ -49,11 +48,10 @@ if (values.help) {
 }
 
 const KV = ["put", "range", "range-serializable"] as const;
-const SYNCS_PER_PUT_MAX = 0.1;
-const READY_MAX_MS = 2000;
 
 const isShort = values.short;
-const rounds = Number(values.rounds ?? (isShort ? 1 : 3));
+const wanted = new RegExp(values.only);
+const rounds = Number(values.rounds ?? (isShort ? 1 : 5));
 const etcd = serverBinary("etcd");
 const kvorum = serverBinary(values.server);
 const verdicts = new Verdicts();
@@ -72,9 +70,9 @@ async function bench(): Promise<void> {
   const table = ratioTable(summaries);
   console.log(`\n${table}\n`);
   for (const summary of summaries) judge(summary);
-  const extra = values.only === "" ? await others() : { table: "", figures: {} };
+  const extra = await others();
   if (extra.table !== "") console.log(`\n${extra.table}\n`);
-  if (values.out !== "none") save(summaries, table, extra);
+  if (values.out !== "none" && values.only === "") save(summaries, table, extra);
 }
 
 function plan(): readonly Loads[] {
@@ -113,7 +111,7 @@ function plan(): readonly Loads[] {
         },
       ];
   return all
-    .map((loads) => ({ ...loads, runs: loads.runs.filter((run) => caseName(loads, run).includes(values.only)) }))
+    .map((loads) => ({ ...loads, runs: loads.runs.filter((run) => wanted.test(caseName(loads, run))) }))
     .filter(({ runs }) => runs.length > 0);
 }
 
@@ -140,7 +138,7 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
       results.set(server.name, await measureCluster(server, loads, warmUp, certificate));
     }
     const [theirs, ours] = [results.get(etcd.name) ?? [], results.get(kvorum.name) ?? []];
-    const empty = hasCeiling ? await ceiling(runs) : [];
+    const empty = hasCeiling && round === 1 ? await ceiling(runs) : [];
     for (const [i, found] of cases.entries()) {
       const [their, our, none] = [theirs[i], ours[i], empty[i]];
       if (!their || !our) throw new Error("every run has a result");
@@ -158,11 +156,15 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
 
-function judge({ members, access, run, throughputRatio, cpuRatio, floor }: CaseSummary): void {
+function judge({ members, access, run, throughputRatio, cpuRatio, p99Ratio, floor }: CaseSummary): void {
   const name = caseName({ members, access }, run);
   verdicts.check(
     throughputRatio >= floor.throughput,
     `${name} clients: ${throughputRatio.toFixed(2)} of etcd's throughput, at least ${String(floor.throughput)}`,
+  );
+  verdicts.check(
+    p99Ratio <= MAX_P99_RATIO,
+    `${name} clients: ${p99Ratio.toFixed(2)} of etcd's p99, at most ${String(MAX_P99_RATIO)}`,
   );
   if (floor.cpu === undefined) return;
   verdicts.check(
@@ -171,48 +173,25 @@ function judge({ members, access, run, throughputRatio, cpuRatio, floor }: CaseS
   );
 }
 
-/** What is no throughput: the disk's work, rest, and the start. */
 async function others(): Promise<{ readonly table: string; readonly figures: object }> {
-  const puts = isShort ? 10_000 : 30_000;
-  const sizes = isShort ? [1] : [1, 3];
-  const syncs = [];
-  for (const size of sizes) {
-    syncs.push({ size, etcd: await syncsPerPut(etcd, size, puts), kvorum: await syncsPerPut(kvorum, size, puts) });
+  const rows: string[][] = [];
+  const found: Record<string, { readonly etcd: number; readonly kvorum: number }> = {};
+  for (const { figures, run } of otherExperiments(isShort)) {
+    if (!figures.some(({ name }) => wanted.test(name))) continue;
+    const [theirs, ours] = [await run(etcd), await run(kvorum)];
+    for (const [at, { name, digits, bound, limit }] of figures.entries()) {
+      const [their = Number.NaN, our = Number.NaN] = [theirs[at], ours[at]];
+      const floor = `${bound} ${limit(their).toFixed(digits)}`;
+      const holds = bound === "at most" ? our <= limit(their) : our >= limit(their);
+      verdicts.check(holds, `${name}: ${our.toFixed(digits)}, ${floor}`);
+      rows.push([name, their.toFixed(digits), our.toFixed(digits), holds ? floor : `${floor}: **missed**`]);
+      found[name] = { etcd: their, kvorum: our };
+    }
   }
-  const idleMs = isShort ? 5000 : 60_000;
-  const idle = { etcd: await idleCluster(etcd, idleMs), kvorum: await idleCluster(kvorum, idleMs) };
-  const starts = isShort ? 2 : 5;
-  const ready = { etcd: await timesToReady(etcd, starts), kvorum: await timesToReady(kvorum, starts) };
-  for (const { size, kvorum: count } of syncs) {
-    verdicts.check(
-      count.perPut < SYNCS_PER_PUT_MAX,
-      `${String(size)} members: ${count.perPut.toFixed(4)} syncs per put at 100 clients (${String(count.syncs)} for ` +
-        `${String(count.puts)} puts), limit ${String(SYNCS_PER_PUT_MAX)}`,
-    );
-  }
-  verdicts.check(
-    median(ready.kvorum) <= READY_MAX_MS,
-    `three members are ready after ${median(ready.kvorum).toFixed(0)} ms (${ready.kvorum.map((ms) => ms.toFixed(0)).join(", ")}), ` +
-      `limit ${String(READY_MAX_MS)} ms`,
-  );
-  const table = markdownTable(
-    ["", "etcd", "Kvorum"],
-    [
-      ...syncs.map(({ size, ...count }) => [
-        `syncs per put at 100 clients, ${String(size)} members (the leader's)`,
-        count.etcd.perPut.toFixed(4),
-        count.kvorum.perPut.toFixed(4),
-      ]),
-      ["idle CPU of three members, % of a core each", list(idle.etcd.cpuPercent, 1), list(idle.kvorum.cpuPercent, 1)],
-      ["idle RSS of three members, MiB each", idle.etcd.rss.map(mib).join(", "), idle.kvorum.rss.map(mib).join(", ")],
-      ["time to ready of three members, ms (median)", list([median(ready.etcd)], 0), list([median(ready.kvorum)], 0)],
-    ],
-  );
-  return { table, figures: { syncs, idle, ready } };
-}
-
-function list(numbers: readonly number[], digits: number): string {
-  return numbers.map((n) => n.toFixed(digits)).join(", ");
+  return {
+    table: rows.length > 0 ? markdownTable(["", "etcd", "Kvorum", "limit"], rows) : "",
+    figures: { others: found },
+  };
 }
 
 function save(summaries: readonly CaseSummary[], table: string, extra: { table: string; figures: object }): void {

@@ -7,6 +7,9 @@ export interface Floor {
   readonly cpu?: number;
 }
 
+/** The 99th percentile of every case, as a part of etcd's. */
+export const MAX_P99_RATIO = 1.2;
+
 /** What is measured, as far as the floors depend on it. */
 export interface Kind {
   readonly members: number;

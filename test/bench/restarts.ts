@@ -1,0 +1,103 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { seededRandom } from "../../server/base/prng.ts";
+import { KV } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../support/cluster.ts";
+import { bytes } from "../support/etcd-client.ts";
+import { processMemory } from "../support/process-stats.ts";
+import type { ServerBinary } from "../support/server-binary.ts";
+import { benchmark, VALUE_BYTES } from "./benchmark-tool.ts";
+
+const VALUE = "v".repeat(VALUE_BYTES);
+const KEYS_A_TXN = 125;
+const WRITERS = 8;
+/** A writer gives a member so long, and goes to the next one after a pause. */
+const WRITE_TIMEOUT_MS = 500;
+const WRITE_PAUSE_MS = 10;
+
+async function withCluster<T>(binary: ServerBinary, size: number, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+  const cluster = await Cluster.create({ binary, size });
+  try {
+    await cluster.start();
+    return await use(cluster);
+  } finally {
+    await cluster.destroy();
+  }
+}
+
+/** The RSS of a lone member right after so many puts, in bytes. */
+export function rssAfterPuts(binary: ServerBinary, total: number): Promise<number> {
+  return withCluster(binary, 1, async (cluster) => {
+    await benchmark(cluster.endpointsFlag, { operation: "put", clients: 100, connections: 10, total });
+    return processMemory(cluster.member(0).pid).rss;
+  });
+}
+
+/** From the start of a member that was killed until it serves, in milliseconds. Of several members it is a follower. */
+export function timesToServeAgain(
+  binary: ServerBinary,
+  { size, keys, times }: { readonly size: number; readonly keys: number; readonly times: number },
+): Promise<readonly number[]> {
+  return withCluster(binary, size, async (cluster) => {
+    const leader = await cluster.leader();
+    await fill(leader, keys);
+    const victim = cluster.members.find((member) => member !== leader) ?? leader;
+    const found: number[] = [];
+    for (let i = 0; i < times; i++) {
+      await victim.kill();
+      const startMs = performance.now();
+      victim.start();
+      await victim.ready();
+      found.push(performance.now() - startMs);
+    }
+    return found;
+  });
+}
+
+async function fill({ client }: ClusterMember, keys: number): Promise<void> {
+  const value = bytes(VALUE);
+  const write = async (_: unknown, writer: number): Promise<void> => {
+    for (let first = writer * KEYS_A_TXN; first < keys; first += WRITERS * KEYS_A_TXN) {
+      const success = Array.from({ length: KEYS_A_TXN }, (__, at) => ({
+        request: { case: "requestPut" as const, value: { key: bytes(String(first + at).padStart(16, "0")), value } },
+      }));
+      await client.call(KV.method.txn, { success }, 60_000);
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write));
+}
+
+/** Writes a second, of eight writers, that three members acknowledge while one is killed and started every second or two: each third time the leader. */
+export function writesUnderKills(binary: ServerBinary, kills: number): Promise<number> {
+  return withCluster(binary, 3, async (cluster) => {
+    const done = new AbortController();
+    let acknowledged = 0;
+    const write = async (_: unknown, writer: number): Promise<void> => {
+      for (let at = writer; !done.signal.aborted;) {
+        try {
+          await cluster.member(at % 3).client.put(`writer/${String(writer)}`, VALUE, WRITE_TIMEOUT_MS);
+          acknowledged++;
+        } catch {
+          at++;
+          await sleep(WRITE_PAUSE_MS);
+        }
+      }
+    };
+    const writers = Array.from({ length: WRITERS }, write);
+    const startMs = performance.now();
+    await killOften(cluster, kills).finally(() => done.abort());
+    const perSecond = (acknowledged * 1000) / (performance.now() - startMs);
+    await Promise.all(writers);
+    return perSecond;
+  });
+}
+
+async function killOften(cluster: Cluster, kills: number): Promise<void> {
+  const random = seededRandom(1);
+  for (let kill = 0; kill < kills; kill++) {
+    await sleep(1000 + random.below(1000));
+    const leader = await cluster.leader();
+    const victim = cluster.member((cluster.members.indexOf(leader) + kill) % 3);
+    await victim.kill();
+    victim.start();
+  }
+}
