@@ -9,6 +9,7 @@ const ENTRIES = {
   "json-thread-worker": "gateway/json-thread-worker",
   "password-hasher-worker": "host/password-hasher-worker",
   "log-thread-worker": "main/log-thread-worker",
+  "connection-thread-worker": "main/connection-thread-worker",
 } as const;
 
 /** Packages that stay where they are: they load native code or files beside their own, or few starts need them. */

@@ -36,6 +36,17 @@ await runSteps([
       "client-package",
     ],
   },
+  {
+    name: "conformance with threads for connections",
+    command: [
+      "env",
+      "KVORUM_TEST_FLAGS=--connection-threads=2",
+      "vitest",
+      "run",
+      "--config",
+      "vitest.conformance.config.ts",
+    ],
+  },
   { name: "dear requests", command: ["node", "test/integration/cost.ts"] },
   { name: "a Kubernetes control plane, 20 minutes", command: ["node", "test/integration/control-plane.ts"] },
   { name: "backups and restores", command: ["node", "test/integration/backup.ts"] },

@@ -10,6 +10,7 @@ import type { Logger } from "../ports/logger.ts";
 import { authParts } from "../main/auth-parts.ts";
 import { ClientHttp } from "../main/client-http.ts";
 import { ClientPort } from "../main/client-port.ts";
+import { startConnectionThreads } from "../main/connection-thread.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
@@ -113,12 +114,12 @@ async function superviseMember(
     observeBugs(guard, metrics);
     observeEventLoopDelay(metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, peer } = await tlsOf(config, logger);
+    const { clientServer, clientFiles, peer } = await tlsOf(config, logger);
     const peerTls = { ...peer, security: peerSecurity };
     const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
     await logHome.listen();
-    await clientPort.listen(clientServer);
+    await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
     // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
     const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });

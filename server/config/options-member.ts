@@ -231,4 +231,11 @@ export const MEMBER_OPTIONS = [
     status: "works",
     help: 'The release of etcd to stand in for: 3.6 or 3.7. Once all members run 3.7, the way back is "etcdctl downgrade".',
   },
+  {
+    name: "connection-threads",
+    kind: "uint32",
+    default: "0",
+    status: "works",
+    help: "Threads for TLS and HTTP/2 of the client URLs, at most 64. Experimental: slower on two cores, and not measured on more.",
+  },
 ] as const satisfies readonly Option[];

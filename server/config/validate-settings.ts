@@ -8,6 +8,7 @@ import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
 
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
+const CONNECTION_THREADS_MAX = 64;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 
 /** What makes the settings impossible, in etcd's sentences and in its order; nothing if they are sound. */
@@ -20,6 +21,7 @@ export function invalidityOf(settings: Settings, { isFromFlags }: { isFromFlags:
     advertisedUrls,
     flawOfDiscovery,
     rhythm,
+    threads,
     ...ofFlags,
     gates,
     checks,
@@ -77,6 +79,13 @@ function flawOfAddress(url: ServerUrl): string | undefined {
   const address = "host" in url ? url : splitHostPort(url.path);
   if (address === undefined) return "missing port in address";
   return address.host === "" ? `unexpected empty host (${url.text})` : undefined;
+}
+
+function threads(settings: Settings): string | undefined {
+  const count = settings.get("connection-threads");
+  return count > CONNECTION_THREADS_MAX
+    ? `--connection-threads must be at most ${CONNECTION_THREADS_MAX} (set to ${count})`
+    : undefined;
 }
 
 function rhythm(settings: Settings): string | undefined {

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { TLSSocket } from "node:tls";
+import { isSecure, tlsPeerOf } from "../rpc/tls-peer.ts";
 
 export interface AccessControlOptions {
   /** Origins that browsers may call from. Empty, or with `*`: any. */
@@ -45,16 +45,16 @@ export function accessControl(options: AccessControlOptions, next: HttpHandler):
 
 /** Whether a connection may become a WebSocket: browsers send these wherever the page came from. */
 export function mayUpgrade({ hostWhitelist }: AccessControlOptions, request: IncomingMessage): boolean {
-  return request.socket instanceof TLSSocket || isAllowed(hostWhitelist, hostOf(request));
+  return isSecure(request.socket) || isAllowed(hostWhitelist, hostOf(request));
 }
 
 const TEXT = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
 
 function refusalOf(options: AccessControlOptions, request: IncomingMessage) {
   const { socket } = request;
-  if (socket instanceof TLSSocket) {
+  if (isSecure(socket)) {
     const isGateway = request.url?.startsWith("/v3/") === true;
-    const isRefused = isGateway && options.refusesNamedCertificates() && hasNamedCertificate(socket);
+    const isRefused = isGateway && options.refusesNamedCertificates() && Boolean(tlsPeerOf(socket)?.commonName);
     const text = "CommonName of client sending a request against gateway will be ignored and not used as expected\n";
     return isRefused ? { status: 400, text } : undefined;
   }
@@ -62,12 +62,6 @@ function refusalOf(options: AccessControlOptions, request: IncomingMessage) {
   if (isAllowed(options.hostWhitelist, host)) return undefined;
   options.onRefusedHost(host);
   return { status: 421, text: wrongHost(host) };
-}
-
-function hasNamedCertificate(socket: TLSSocket): boolean {
-  const { subject } = socket.getPeerCertificate();
-  // Without a certificate there is an empty object, whatever the types say.
-  return socket.authorized && Boolean((subject as { CN?: string } | undefined)?.CN);
 }
 
 function isAllowed(list: readonly string[], name: string): boolean {

@@ -84,7 +84,7 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
   }
 
   get isBehind(): boolean {
-    return this.caller.session.streams.sender.waitingBytes > MAX_UNCOUNTED_BYTES;
+    return this.caller.session.waitingBytes > MAX_UNCOUNTED_BYTES;
   }
 
   onOver(run: () => void): void {

@@ -1,9 +1,8 @@
-import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import { remoteOf } from "../ports/guard-socket.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
+import { tlsPeerOf } from "../rpc/tls-peer.ts";
 import { type CallTable, isCall } from "./call-request.ts";
 import { onlyStatus } from "./call-status.ts";
 import type { Caller } from "./caller.ts";
@@ -11,6 +10,7 @@ import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { Http2Session } from "./http2-session.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
+import type { SessionSocket } from "./session.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
@@ -27,7 +27,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   #isCommonNameKnown = false;
 
   constructor(
-    socket: Socket,
+    socket: SessionSocket,
     calls: CallTable,
     options: GrpcServerOptions,
     limits: ConnectionLimits,
@@ -39,12 +39,13 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     this.#calls = calls;
     const work = { name: `connection from ${remoteOf(socket)}`, fail: () => void socket.destroy() };
     this.guarded = (task) => options.guard.run(work, task);
-    this.session = new Http2Session(socket, limits, this, this.guarded, accounts);
+    const parts = { socket, limits, accounts, events: this, guarded: this.guarded };
+    this.session = socket.openSession?.<RequestHandler>(parts) ?? new Http2Session<RequestHandler>(parts);
   }
 
   peerCommonName(): string | undefined {
     if (!this.#isCommonNameKnown) {
-      this.#commonName = commonNameOf(this.session.socket);
+      this.#commonName = tlsPeerOf(this.session.socket)?.commonName;
       this.#isCommonNameKnown = true;
     }
     return this.#commonName;
@@ -83,12 +84,3 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
 }
 
 const NOTHING = new Uint8Array(0);
-
-function commonNameOf(socket: Socket): string | undefined {
-  const certificate = socket instanceof TLSSocket ? socket.getPeerCertificate() : undefined;
-  // Without a certificate there is an empty object, whatever the types say.
-  const subject = certificate?.subject as { readonly CN?: string | readonly string[] } | undefined;
-  if (!subject) return undefined;
-  // Of several names the last one counts, as in Go.
-  return (typeof subject.CN === "string" ? subject.CN : subject.CN?.at(-1)) ?? "";
-}

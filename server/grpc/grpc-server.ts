@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { BoundMethod } from "../rpc/service.ts";
+import { isSecure } from "../rpc/tls-peer.ts";
 import { after, every, type RunningTimer } from "../timers/after.ts";
 import { CallTable } from "./call-request.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
@@ -48,7 +48,7 @@ export class GrpcServer {
       socket.destroy();
       return;
     }
-    const limits = socket instanceof TLSSocket && this.#options.onPlainRequest ? this.#tlsLimits : this.#limits;
+    const limits = isSecure(socket) && this.#options.onPlainRequest ? this.#tlsLimits : this.#limits;
     const connection = new GrpcConnection(socket, this.#calls, this.#options, limits, this.#accounts);
     this.#connections.add(connection);
     this.#ticks ??= every(1000, () => this.#tick());

@@ -1,15 +1,14 @@
 import type { Socket } from "node:net";
-import { Connection, type ConnectionLimits } from "../http2/connection.ts";
-import type { RequestEvents } from "../http2/request-events.ts";
+import { Connection } from "../http2/connection.ts";
 import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../rpc/call-account.ts";
 import type { ClientMemory } from "../rpc/client-memory.ts";
 import type { ConnectionAccount } from "../rpc/connection-account.ts";
 import { after } from "../timers/after.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { Session, SessionParts } from "./session.ts";
 
 /** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
-const MAX_EVENTS_A_TURN = 64;
+export const MAX_EVENTS_A_TURN = 64;
 /** How long a client may take to hang up after its last answer. Closing at once could cost it what it has not read yet. */
 const GOODBYE_MS = 1000;
 /** How long it may take to read that answer. */
@@ -19,7 +18,7 @@ const LAST_ANSWER_MS = 30_000;
  * Joins an HTTP/2 connection to its socket. What all requests have to say in one turn of the event loop leaves in one write;
  * a socket that takes nothing more slows down whoever answers, and in the end the client itself.
  */
-export class Http2Session<Owner> {
+export class Http2Session<Owner> implements Session<Owner> {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
   readonly #connection: Connection<Owner>;
@@ -28,18 +27,12 @@ export class Http2Session<Owner> {
   #isFlushComing = false;
   /** There is input left that `advance` has not come to. */
   #isBehind = false;
+  #isHeld = false;
   #isEnding = false;
 
   readonly #guarded: (task: () => void) => void;
 
-  /** `guarded` runs a task as work of this client, whoever has set it off. */
-  constructor(
-    socket: Socket,
-    limits: ConnectionLimits,
-    events: RequestEvents<Owner>,
-    guarded: (task: () => void) => void,
-    accounts: SocketAccounts,
-  ) {
+  constructor({ socket, limits, events, guarded, accounts }: SessionParts<Owner>) {
     this.socket = socket;
     this.#guarded = guarded;
     this.#connection = new Connection(limits, events);
@@ -56,14 +49,22 @@ export class Http2Session<Owner> {
     this.flushSoon();
   }
 
-  /** The account of a request that takes so many bytes to begin with. */
+  get waitingBytes(): number {
+    return this.streams.sender.waitingBytes;
+  }
+
+  /** While it is held, the client is read no further. */
+  hold(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    if (!isHeld && this.#isBehind) this.flushSoon();
+  }
+
   openCall(bytes: number): CallAccount {
     const account = new CallAccount(this.#memory, this.#account);
     account.keep(bytes);
     return account;
   }
 
-  /** To be called after something has been given to `streams`: it leaves at the end of this turn. */
   flushSoon(): void {
     if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#count();
     if (this.#isFlushComing) return;
@@ -71,13 +72,11 @@ export class Http2Session<Owner> {
     setImmediate(flush, this);
   }
 
-  /** A second has passed. */
   tick(): void {
     this.#connection.tick();
     if (this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
   }
 
-  /** Lets running requests end and takes no more. */
   drain(): void {
     this.#connection.drain();
     this.flushSoon();
@@ -96,14 +95,14 @@ export class Http2Session<Owner> {
   }
 
   #advance(): void {
-    const isBehind = this.#connection.advance(performance.now(), MAX_EVENTS_A_TURN);
+    const isBehind = this.#isHeld || this.#connection.advance(performance.now(), MAX_EVENTS_A_TURN);
     this.#count();
     if (isBehind !== this.#isBehind) {
       this.#isBehind = isBehind;
       if (isBehind) this.socket.pause();
       else this.socket.resume();
     }
-    if (isBehind || this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
+    if ((isBehind && !this.#isHeld) || this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
   }
 
   readonly #flush = (): void => {

@@ -32,35 +32,47 @@ export interface Protocols {
   readonly onRejected: (error: Error, remote: string) => void;
 }
 
+export interface ListenerOptions {
+  /** With TLS, connections without it are taken, too: the first byte tells them apart. */
+  readonly alsoPlain?: boolean;
+  /** Takes each connection before it is read. `admit` is given what stands for it from then on; false: there is no room. */
+  readonly handOver?: ((socket: Socket, admit: (standIn: Socket) => boolean) => void) | undefined;
+}
+
 /** One port for gRPC and plain HTTP, as etcd has it: the HTTP/2 preface tells them apart. */
 export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
   readonly #handshakes = new HandshakeRow();
+  #isStopped = false;
 
-  /** With TLS `alsoPlain` takes connections without it, too: the first byte tells them apart. */
   constructor(
     protocols: Protocols,
     tls: ListenerTls | undefined,
-    { alsoPlain = false }: { readonly alsoPlain?: boolean } = {},
+    { alsoPlain = false, handOver }: ListenerOptions = {},
   ) {
     const accept = (socket: Socket): void => {
       this.#track(socket);
       socket.setNoDelay(true);
       void this.#serve(socket, protocols, tls);
     };
-    const tlsServer = tls && this.#tlsServer(tls, protocols, accept);
-    this.#server = createServer({ noDelay: true }, (socket) => {
-      if (protocols.share?.take(socket) === false) {
-        socket.destroy();
-        return;
-      }
+    const admit = (socket: Socket): boolean => {
+      if (protocols.share?.take(socket) === false) return false;
       this.#track(socket);
-      guardSocket(protocols.guard, socket, () => {
-        if (tlsServer) void this.#secure(socket, tlsServer, alsoPlain ? accept : undefined);
-        else accept(socket);
-      });
+      return true;
+    };
+    const tlsServer = tls && this.#tlsServer(tls, protocols, accept);
+    this.#server = createServer({ noDelay: true, pauseOnConnect: handOver !== undefined }, (socket) => {
+      if (handOver) handOver(socket, admit);
+      else if (!admit(socket)) socket.destroy();
+      else if (!tlsServer) guardSocket(protocols.guard, socket, () => accept(socket));
+      else guardSocket(protocols.guard, socket, () => this.#secure(socket, tlsServer, alsoPlain ? accept : undefined));
     });
+  }
+
+  /** Serves a connection that was accepted elsewhere. */
+  adopt(socket: Socket): void {
+    this.#server.emit("connection", socket);
   }
 
   /** Resolves once the port accepts connections; rejects with the system's error if it cannot be had. */
@@ -82,6 +94,7 @@ export class SharedListener {
 
   /** Accepts no more; open connections go on. */
   stopAccepting(): void {
+    this.#isStopped = true;
     this.#server.close();
   }
 
@@ -113,7 +126,7 @@ export class SharedListener {
       if (refusal !== undefined) throw new Error(refusal);
     } catch (error) {
       // Who closes the port hangs up on everybody; that is nobody's failure.
-      if (this.#server.listening) protocols.onRejected(inWords(error as Error), remoteOf(socket));
+      if (!this.#isStopped) protocols.onRejected(inWords(error as Error), remoteOf(socket));
       socket.destroy();
       return;
     }

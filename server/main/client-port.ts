@@ -13,13 +13,15 @@ import type { GrpcServerOptions } from "../grpc/grpc-server-options.ts";
 import { GrpcServer } from "../grpc/grpc-server.ts";
 import type { HttpAnswer } from "../grpc/guarded-requests.ts";
 import { httpServers, type HttpServers } from "../grpc/http-servers.ts";
-import { SharedListener, type ListenerTls } from "../grpc/shared-listener.ts";
+import { SharedListener, type ListenerTls, type Protocols } from "../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../grpc/socket-accounts.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
+import type { ConnectionThreads } from "../relay/connection-threads.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
 import { clientAccounts } from "./client-accounts.ts";
+import { logRejection } from "./client-rejections.ts";
 
 /** etcd's grpc overhead on top of --max-request-bytes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -75,6 +77,7 @@ export class ClientPort {
   readonly #urls: ServerUrl[] = [];
   #early: (() => void)[] | undefined = [];
   #earlyProbes: (() => void)[] | undefined = [];
+  #threads: ConnectionThreads | undefined;
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
   #probes: HttpServers | undefined;
@@ -91,7 +94,8 @@ export class ClientPort {
   }
 
   /** Binds all of them; rejects with the URL that cannot be had. */
-  async listen(tls: ListenerTls | undefined): Promise<void> {
+  async listen(tls: ListenerTls | undefined, threads?: ConnectionThreads): Promise<void> {
+    this.#threads = threads;
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
     const hasOwnHttp = listenClientHttpUrls.length > 0;
     await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasOwnHttp ? "none" : "all" });
@@ -187,26 +191,25 @@ export class ClientPort {
 
   async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: Served): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
-    const listener = new SharedListener(
-      {
-        guard: this.#guard,
-        share: this.#share,
-        http1: (socket) => {
-          if (http === "none") socket.destroy();
-          else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http1"));
-        },
-        http2: (socket: Socket) => {
-          if (grpc) this.#whenStarted("all", () => this.#serveGrpc(socket));
-          else if (http === "none") socket.destroy();
-          else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http2"));
-        },
-        onRejected: (error, remote) => {
-          this.#logger.warn("rejected connection on client endpoint", { "remote-addr": remote, error: error.message });
-        },
+    const protocols: Protocols = {
+      guard: this.#guard,
+      share: this.#share,
+      http1: (socket) => {
+        if (http === "none") socket.destroy();
+        else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http1"));
       },
-      urls.some(isTlsUrl) ? tls : undefined,
-      { alsoPlain: !urls.every(isTlsUrl) },
-    );
+      http2: (socket: Socket) => {
+        if (grpc) this.#whenStarted("all", () => this.#serveGrpc(socket));
+        else if (http === "none") socket.destroy();
+        else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http2"));
+      },
+      onRejected: logRejection(this.#logger),
+    };
+    const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
+    const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
+      alsoPlain: security === "both",
+      handOver: grpc && "host" in url ? this.#threads?.handOver(protocols, security) : undefined,
+    });
     try {
       await bindUrl(listener, url);
     } catch (error) {

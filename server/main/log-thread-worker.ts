@@ -1,5 +1,4 @@
-import { parentPort, workerData } from "node:worker_threads";
-import { assert } from "../base/assert.ts";
+import { workerData } from "node:worker_threads";
 import { LogTallies } from "../consensus/log-tallies.ts";
 import { measuredDisk } from "../host/measured-disk.ts";
 import { nodeClock } from "../host/node-clock.ts";
@@ -8,51 +7,24 @@ import { sparedDisk } from "../host/spare-room.ts";
 import { unsyncedDisk } from "../host/unsynced-disk.ts";
 import { threadMetrics } from "../observability/prometheus-metrics.ts";
 import type { Log } from "../ports/log.ts";
-import type { LogFields, Logger } from "../ports/logger.ts";
 import { DistantState } from "../threads/distant-state.ts";
 import { Link } from "../threads/link.ts";
 import { unpackEntries } from "../threads/packed.ts";
 import { SharedBoard } from "../threads/shared-board.ts";
 import { Wal } from "../wal/wal.ts";
-import { handleFailures } from "./fatal.ts";
 import { LogHost } from "./log-host.ts";
+import { enterThread } from "./member-thread.ts";
 import { portChannel } from "./port-channel.ts";
 import type { OpenedLog, ProcessCalls, ThreadCalls, ThreadSetup } from "./thread-calls.ts";
 
 /** The thread of the log: it does nothing but what `main/log-thread` tells it. */
 const { port, config, tls, clockZeroMs } = workerData as ThreadSetup;
-const parent = parentPort;
-assert(parent, "this is a thread that another one has started");
 
 const offsetMs = clockZeroMs + Number(process.hrtime.bigint()) / 1e6 - nodeClock.monotonicMs();
 /** Moments of both threads can be compared. */
 const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + offsetMs };
 
-const logger: Logger = {
-  debug: (message, fields) => {
-    if (config.logLevel === "debug") say("debug", message, fields);
-  },
-  info: (message, fields) => {
-    say("info", message, fields);
-  },
-  warn: (message, fields) => {
-    say("warn", message, fields);
-  },
-  error: (message, fields) => {
-    say("error", message, fields);
-  },
-};
-
-const { onFatal, guard } = handleFailures(logger, {
-  end(failure) {
-    // Not by the link: nothing of this thread runs any more after this.
-    parent.postMessage(failure, []);
-    process.exit(failure.exitStatus);
-  },
-  onBug() {
-    link.tell("bug", []);
-  },
-});
+const { logger, onFatal, guard } = enterThread(config.logLevel);
 const metrics = threadMetrics();
 const host = new LogHost({ config, tls, logger, guard, metrics, clock, onFatal });
 
@@ -88,15 +60,4 @@ async function open({ start, entries, wal: handover, settings, port: statePort, 
   });
   const recovered = { ...start.recovered, entries: unpackEntries(entries) };
   const log: Log = openLog({ ...start, recovered }, { wal, tallies, client });
-}
-
-function say(level: keyof Logger, message: string, fields: LogFields | undefined): void {
-  link.tell("log", [level, message, fields && cloneable(fields)]);
-}
-
-/** Text in place of what cannot change threads. */
-function cloneable(fields: LogFields): LogFields {
-  return Object.fromEntries(
-    Object.entries(fields).map(([name, value]) => [name, typeof value === "function" ? String(value) : value]),
-  );
 }

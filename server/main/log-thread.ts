@@ -1,48 +1,30 @@
-import { MessageChannel, Worker } from "node:worker_threads";
+import { MessageChannel } from "node:worker_threads";
 import { must } from "../base/assert.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import type { SpareRoom } from "../host/spare-room.ts";
 import type { Log, LogStart } from "../ports/log.ts";
-import type { Logger } from "../ports/logger.ts";
 import type { LogParts } from "../node/node-options.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import { DistantLog } from "../threads/distant-log.ts";
 import { Link } from "../threads/link.ts";
 import { buffersOf, packEntries } from "../threads/packed.ts";
 import { SharedBoard } from "../threads/shared-board.ts";
-import type { Failure } from "./fatal.ts";
 import type { LogHome, OpenLog, PeerSettings } from "./log-home.ts";
+import { startThread, type ThreadOwner } from "./member-thread.ts";
 import type { PeerTlsSettings } from "./peer-tls.ts";
 import { portChannel } from "./port-channel.ts";
 import type { SmallAnswer } from "./small-http.ts";
 import type { ProcessCalls, ThreadCalls, ThreadSetup } from "./thread-calls.ts";
 
-/** The same module is TypeScript in the repository and JavaScript when built. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./log-thread-worker.ts" : "./log-thread-worker.js",
-  import.meta.url,
-);
-
-/** What passes through the log is short-lived, and there is little of it at a time. */
-const YOUNG_MB = 12;
-
-export interface LogThreadOptions {
+export interface LogThreadOptions extends ThreadOwner {
   readonly config: Config;
   readonly tls: PeerTlsSettings;
-  readonly logger: Logger;
   readonly metrics: ScrapableMetrics;
-  readonly onBug: () => void;
-  readonly onFatal: (error: unknown) => void;
-  /** Ends the process for a failure of the thread. */
-  readonly end: (failure: Failure) => void;
 }
 
-/**
- * The log in a thread of its own, with raft, its disk and its peers: heartbeats, votes and syncs wait for nobody's request. The
- * thread says by a message why it ends, and the process ends with it.
- */
+/** The log in a thread of its own, with raft, its disk and its peers: heartbeats, votes and syncs wait for nobody's request. */
 export class LogThread implements LogHome {
   readonly #options: LogThreadOptions;
   readonly #link: Link<ProcessCalls, ThreadCalls>;
@@ -51,7 +33,7 @@ export class LogThread implements LogHome {
 
   constructor(options: LogThreadOptions) {
     this.#options = options;
-    const { config, tls, metrics, onFatal, end } = options;
+    const { config, tls, metrics, onFatal } = options;
     const { port1, port2 } = new MessageChannel();
     const { listenPeerUrls, unsafeNoFsync, logLevel } = config;
     const workerData: ThreadSetup = {
@@ -60,13 +42,7 @@ export class LogThread implements LogHome {
       port: port2,
       clockZeroMs: nodeClock.monotonicMs() - Number(process.hrtime.bigint()) / 1e6,
     };
-    const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_MB };
-    const worker = new Worker(WORKER_FILE, { workerData, resourceLimits, transferList: [port2] });
-    worker.on("message", end);
-    worker.on("error", onFatal);
-    worker.on("exit", () => {
-      onFatal(new Error("the log's thread has ended"));
-    });
+    startThread("log", workerData, options);
     this.#link = new Link<ProcessCalls, ThreadCalls>(portChannel(port1), nodeClock, this.#calls(), onFatal);
     metrics.include(() => this.#link.ask("metrics"));
   }
@@ -114,14 +90,9 @@ export class LogThread implements LogHome {
   }
 
   #calls(): ProcessCalls {
-    const { logger, onBug } = this.#options;
     return {
-      log: (level, message, fields) => {
-        logger[level](message, fields);
-      },
       releaseSpare: async () => (await this.#spare?.release()) ?? false,
       answer: (request) => must(this.#answer, "it was told to ask")(request),
-      bug: onBug,
     };
   }
 }

@@ -3,7 +3,6 @@ import { memberClock } from "../host/node-clock.ts";
 import type { ProcessGuard } from "../host/process-guard.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
-import { endProcess } from "./fatal.ts";
 import type { LogHome } from "./log-home.ts";
 import { LogHost } from "./log-host.ts";
 import { LogThread } from "./log-thread.ts";
@@ -20,10 +19,7 @@ export interface LogHomeOptions {
 
 /** The log's place as configured: with the replicated state, or in a thread of its own. */
 export function makeLogHome(options: LogHomeOptions): LogHome {
-  const { config, logger, guard } = options;
-  if (!config.featureGates.ConsensusThread) return new LogHost({ ...options, clock: memberClock });
-  const onBug = (): void => {
-    guard.countBug();
-  };
-  return new LogThread({ ...options, onBug, end: endProcess(logger) });
+  return options.config.featureGates.ConsensusThread
+    ? new LogThread(options)
+    : new LogHost({ ...options, clock: memberClock });
 }

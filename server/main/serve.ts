@@ -10,6 +10,7 @@ import type { Logger } from "../ports/logger.ts";
 import { authParts } from "./auth-parts.ts";
 import { ClientHttp } from "./client-http.ts";
 import { ClientPort, maxMessageBytes } from "./client-port.ts";
+import { startConnectionThreads } from "./connection-thread.ts";
 import { makeLogHome } from "./make-log-home.ts";
 import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
@@ -40,12 +41,12 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const metrics = prometheusMetrics();
     observeBugs(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, peer: peerTls } = await tlsOf(config, logger);
+    const { clientServer, clientFiles, peer: peerTls } = await tlsOf(config, logger);
     const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
     // Bound before the disk is touched: a used port must not leave half a data dir behind.
     await logHome.listen();
-    await clientPort.listen(clientServer);
+    await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
     const node = await startMember({ config, logger, logHome, peerTls, onFatal });
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });

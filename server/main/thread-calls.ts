@@ -1,7 +1,6 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Config } from "../config/config.ts";
 import type { LogStart } from "../ports/log.ts";
-import type { LogFields } from "../ports/logger.ts";
 import type { PackedEntries } from "../threads/packed.ts";
 import type { WalHandover } from "../wal/wal.ts";
 import type { PeerSettings } from "./log-home.ts";
@@ -42,10 +41,7 @@ export interface ThreadCalls {
 
 /** What the log's thread asks of the process. */
 export interface ProcessCalls {
-  log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields | undefined): void;
   /** A full disk: gives the log the room that is kept for it; false if there is none. */
   releaseSpare(): Promise<boolean>;
   answer(request: SmallRequest): Promise<SmallResponse>;
-  /** A bug has ended the work for a peer. */
-  bug(): void;
 }

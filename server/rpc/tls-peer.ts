@@ -1,0 +1,26 @@
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+
+/** The client of a connection with TLS. */
+export interface TlsPeer {
+  /** Of the certificate that it has shown, which was verified; undefined: it has shown none. */
+  readonly commonName: string | undefined;
+}
+
+/** A stand-in for a socket in another thread says what was found there. */
+type ClientSocket = Socket & { readonly tlsPeer?: TlsPeer | undefined };
+
+export function isSecure(socket: ClientSocket): boolean {
+  return socket.tlsPeer !== undefined || socket instanceof TLSSocket;
+}
+
+/** Undefined: the connection has no TLS. Reads the certificate each time. */
+export function tlsPeerOf(socket: ClientSocket): TlsPeer | undefined {
+  if (!(socket instanceof TLSSocket)) return socket.tlsPeer;
+  // An empty object without a certificate, and null once the socket is closed, whatever the types say.
+  const certificate = socket.getPeerCertificate() as { subject?: { CN?: string | readonly string[] } } | null;
+  if (!certificate?.subject) return { commonName: undefined };
+  const { CN } = certificate.subject;
+  // Of several names the last one counts, as in Go.
+  return { commonName: (typeof CN === "string" ? CN : CN?.at(-1)) ?? "" };
+}
