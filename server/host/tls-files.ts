@@ -1,9 +1,8 @@
-import { constants } from "node:crypto";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
-import type { ConnectionOptions, SecureContextOptions, Server as TlsServer, TlsOptions } from "node:tls";
+import type { ConnectionOptions, Server as TlsServer, TlsOptions } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { CLIENT, SERVER } from "./certificate-chain.ts";
-import { CertificateJudge, shownCertificates } from "./certificate-judge.ts";
+import { CertificateJudge } from "./certificate-judge.ts";
 import { hostRefusal } from "./certificate-names.ts";
 import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-rules.ts";
 import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
@@ -39,7 +38,7 @@ export class ServerTls {
     this.#callerRefusal = callerCheck(files);
     this.#asksForCertificates = clientCertAuth || trustedCaFile !== undefined;
     // A connection is not let in by OpenSSL, whose rules are others, but by `refusalOf`.
-    this.options = { ...this.#context(), requestCert: this.#asksForCertificates, rejectUnauthorized: false };
+    this.options = { ...this.#material.current, requestCert: this.#asksForCertificates, rejectUnauthorized: false };
   }
 
   /** Lets the server show what is in the files when a connection comes in. */
@@ -49,7 +48,7 @@ export class ServerTls {
     // Before the listener of node:tls, which takes the context as it is then.
     server.prependListener("connection", () => {
       this.#material.refresh();
-      if (shown !== this.#material.current) server.setSecureContext(this.#context());
+      if (shown !== this.#material.current) server.setSecureContext(this.#material.current);
       shown = this.#material.current;
     });
   }
@@ -60,17 +59,12 @@ export class ServerTls {
    */
   async refusalOf(socket: TLSSocket): Promise<string | undefined> {
     if (!this.#asksForCertificates) return undefined;
-    const shown = shownCertificates(socket);
+    const { shown, refusal: ofChain } = this.#judge.verdictOn(socket);
     if (shown.length === 0) return "tls: client didn't provide a certificate";
-    const refusal = this.#judge.refusalOf(shown) ?? (await this.#callerRefusal(shown, socket.remoteAddress));
+    const refusal = ofChain ?? (await this.#callerRefusal(shown, socket.remoteAddress));
     // Who asks later whom the certificate names looks here first.
     socket.authorized = refusal === undefined;
     return refusal;
-  }
-
-  #context(): SecureContextOptions {
-    // A session that is taken up again has lost the certificates between the caller's own and the authority's.
-    return { ...this.#material.current, secureOptions: constants.SSL_OP_NO_TICKET };
   }
 }
 
@@ -121,10 +115,9 @@ function serverRefusal(
   judge: CertificateJudge,
   rules: CertificateRules,
 ): string | undefined {
-  const shown = shownCertificates(socket);
+  const { shown, refusal } = judge.verdictOn(socket);
   const [own] = shown;
   if (!own) return "tls: server didn't provide a certificate";
-  const refusal = judge.refusalOf(shown);
   if (refusal !== undefined) return refusal;
   const wrongHost = hostRefusal(own.names, host);
   return wrongHost === undefined ? nameRefusal(own, rules) : `tls: failed to verify certificate: ${wrongHost}`;

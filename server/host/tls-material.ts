@@ -1,7 +1,7 @@
 import { ExplainedError } from "../base/explained-error.ts";
-import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
+import { constants, createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { getCiphers, type SecureContextOptions } from "node:tls";
+import { createSecureContext, getCiphers, type SecureContextOptions } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { pemCertificates } from "./pem-certificates.ts";
 
@@ -30,6 +30,12 @@ const TLS_1_2_CIPHERS = [
 
 /** Go takes RSA keys from 1024 bits on; OpenSSL's own level, 2, begins at 2048. */
 const GO_SECURITY_LEVEL = "@SECLEVEL=1";
+
+/**
+ * The other side is judged once, by what it shows in the first handshake. In a second one it could show any certificate, and a session
+ * that is taken up again has lost those between its own and the authority's.
+ */
+const ONE_HANDSHAKE = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
 
 /** What of TLS itself may be spoken. */
 export interface TlsProtocol {
@@ -104,8 +110,13 @@ export class FreshMaterial {
 function stampOf({ certFile, keyFile, caFile }: MaterialFiles): string {
   return [certFile, keyFile, caFile]
     .map((path) => {
-      const stat = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
-      return stat ? `${String(stat.ino)}:${String(stat.size)}:${String(stat.mtimeMs)}` : "";
+      try {
+        const stat = path === undefined ? undefined : statSync(path);
+        return stat ? `${String(stat.ino)}:${String(stat.size)}:${String(stat.ctimeMs)}` : "";
+      } catch {
+        // Reading it will say why.
+        return "";
+      }
     })
     .join(" ");
 }
@@ -125,6 +136,7 @@ function protocolOptions({
   const offered = (ciphers.length > 0 ? ciphers : TLS_1_2_CIPHERS).filter((name) => known.has(name.toLowerCase()));
   return {
     minVersion,
+    secureOptions: ONE_HANDSHAKE,
     ...(maxVersion !== undefined && { maxVersion }),
     ciphers: [...new Set([...TLS_1_3_CIPHERS, ...offered, GO_SECURITY_LEVEL])].join(":"),
   };
@@ -138,6 +150,11 @@ function readPair(certFile: string | undefined, keyFile: string | undefined): Om
   const certificate = parseCertificate(cert, certFile);
   if (!certificate.checkPrivateKey(parseKey(key, keyFile)))
     throw new TlsFileError(keyFile, `the key does not belong to the certificate in ${certFile}`);
+  try {
+    createSecureContext({ ...protocolOptions({}), cert, key });
+  } catch (error) {
+    throw new TlsFileError(certFile, `the certificates cannot be used: ${(error as Error).message}`, error);
+  }
   return { cert, key };
 }
 

@@ -1,9 +1,10 @@
 import { execFile } from "node:child_process";
-import { copyFileSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "node:tls";
+import { connect, TLSSocket } from "node:tls";
 import { promisify } from "node:util";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import { TlsFileError } from "../../../server/host/tls-material.ts";
 import { TestAuthority, type CertificateFiles } from "../../support/certificates.ts";
@@ -61,6 +62,36 @@ test("a separate client certificate is shown when this side connects", async () 
   expect(await askTls(port, clientTls(files, silentLogger))).toBe("server");
 });
 
+test("there is no second handshake, in which a client could show another certificate than was judged", async () => {
+  const { port } = await listenTls((await chain()).server);
+  const socket = connect({ port, host: "127.0.0.1", maxVersion: "TLSv1.2", rejectUnauthorized: false }).resume();
+  await once(socket, "secureConnect");
+  await new Promise(setImmediate);
+  const outcome = await new Promise((resolve) => {
+    socket.on("error", resolve);
+    socket.renegotiate({}, resolve);
+  });
+  expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
+});
+
+test("a whole chain, which Node is slow to free, is not read for good certificates, and for strangers only so often", async () => {
+  const { folder, authority, server } = await chain();
+  const trustedCaFile = authority.caFile;
+  const { port } = await listenTls({ ...server, trustedCaFile });
+  const foreign = await TestAuthority.make(folder, "foreign");
+  const files = await foreign.issue("stranger", []);
+  appendFileSync(files.certFile, `\n${readFileSync(foreign.caFile, "latin1")}`.repeat(100));
+  const [own, stranger] = [client({ ...server, trustedCaFile }), client({ ...files, trustedCaFile })];
+  const reading = vi.spyOn(TLSSocket.prototype, "getPeerX509Certificate");
+  onTestFinished(() => reading.mockRestore());
+  await askTls(port, own);
+  expect(reading).not.toHaveBeenCalled();
+  for (let i = 0; i < 50; i++) await expect(askTls(port, stranger)).rejects.toThrow();
+  expect(reading.mock.calls.length).toBeGreaterThan(0);
+  expect(reading.mock.calls.length).toBeLessThan(45);
+  expect(await askTls(port, own)).toBe("server");
+});
+
 test("versions below TLS 1.2 are refused", async () => {
   const { server } = await chain();
   const { port } = await listenTls(server);
@@ -79,8 +110,14 @@ test("new connections see a certificate that was replaced; a broken one leaves t
   expect(await askTls(port, trusting)).toBe("server");
   await authority.issue("server", ["127.0.0.1"], "renewed");
   expect(await askTls(port, trusting)).toBe("renewed");
+  appendFileSync(server.certFile, `\n${readFileSync(authority.caFile, "latin1").slice(0, 300)}`);
+  expect(await askTls(port, trusting)).toBe("renewed");
   writeFileSync(server.certFile, "half a certif");
   expect(await askTls(port, trusting)).toBe("renewed");
+  rmSync(server.certFile);
+  symlinkSync(server.certFile, server.certFile);
+  expect(await askTls(port, trusting)).toBe("renewed");
+  rmSync(server.certFile);
   await authority.issue("server", ["127.0.0.1"], "again");
   expect(await askTls(port, trusting)).toBe("again");
 });
