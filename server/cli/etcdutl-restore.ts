@@ -76,6 +76,10 @@ puts the revision beyond all that the old cluster can have reached, and lets the
     });
 }
 
+const STORE_ALONE =
+  "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are in its log alone. If it has " +
+  "its log, start a copy of the data dir with --force-new-cluster where it reaches no other member, and save a snapshot of that";
+
 async function restore(file: string, flags: RestoreFlags): Promise<void> {
   const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");
   parseCount(flags.initialMemoryMapSize, "initial-memory-map-size");
@@ -94,6 +98,7 @@ async function restore(file: string, flags: RestoreFlags): Promise<void> {
   if (await isFolder(file)) {
     const instead = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
     await withStoppedMember(file, instead, ({ store }) => restoreStore(target, store, file));
+    toolLog("warn", STORE_ALONE, { path: file });
   } else {
     // So that the reason is said in etcd's words: it looks for the hash before it looks at anything else.
     if ((await sizeOf(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);

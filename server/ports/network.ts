@@ -1,4 +1,4 @@
-import type { ClusterId, Index, LeaseId, NodeId, Revision } from "../base/ids.ts";
+import type { ClusterId, Index, LeaseId, NodeId, Revision, Term } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
 
 /** Where a member can be reached by its peers. */
@@ -84,6 +84,7 @@ export interface RemoteMembers {
   readonly members: readonly RemoteMember[];
   /** How far the one that answers has applied its log; etcd does not say. */
   readonly applied?: Index | undefined;
+  readonly appliedTerm?: Term | undefined;
 }
 
 export interface RemoteMember {

@@ -4,7 +4,7 @@ import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { EntryOutcome, PeerCalls } from "../ports/network.ts";
 import { decodeRenewed, decodeTimeToLive, encodeRenewal, encodeTimeToLiveQuestion } from "./lease-messages.ts";
-import { APPLIED_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
+import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
 import { headerOf, parseHexId } from "./network-identity.ts";
 import { CallLane } from "./call-lane.ts";
 import type { PeerCall, PeerAnswer, PeerClient } from "./peer-client.ts";
@@ -29,7 +29,8 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         const id = parseHexId(headerOf(headers, "x-etcd-cluster-id") ?? "");
         if (id === undefined) throw new SyntaxError("the answer names no cluster");
         const applied = Number(headerOf(headers, APPLIED_HEADER)) || undefined;
-        return { clusterId: id, members: parseMembers(textOf(body)), applied };
+        const appliedTerm = Number(headerOf(headers, APPLIED_TERM_HEADER)) || undefined;
+        return { clusterId: id, members: parseMembers(textOf(body)), applied, appliedTerm };
       }),
     downgradeEnabled: (urls, timeoutMs) =>
       ask(urls, timeoutMs, { path: "/downgrade/enabled" }, ({ body }) => parseBoolean(textOf(body))),

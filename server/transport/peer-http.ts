@@ -6,7 +6,7 @@ import { decodeRenewal, decodeTimeToLiveQuestion, encodeRenewed, encodeTimeToLiv
 import { headerOf } from "./network-identity.ts";
 import { peerFaultText } from "./peer-fault-texts.ts";
 import { hashKvJson, membersJson, parseHashKvRequest, versionJson } from "./peer-json.ts";
-import { APPLIED_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
+import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { RaftHttp } from "./raft-http.ts";
@@ -43,6 +43,7 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
       if (!isMethod(exchange, "GET")) return;
       response.setHeader("X-Etcd-Cluster-Id", clusterId);
       response.setHeader(APPLIED_HEADER, options.handlers.comparison.appliedToRemember());
+      response.setHeader(APPLIED_TERM_HEADER, options.handlers.comparison.end().appliedTerm);
       return sendBody(exchange, "application/json", membersJson(await options.handlers.members()));
     case "/version":
       if (!isMethod(exchange, "GET")) return;

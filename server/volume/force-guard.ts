@@ -1,6 +1,7 @@
 import { join } from "node:path";
-import { hexId, NO_NODE, type ClusterId, type Index } from "../base/ids.ts";
+import { hexId, NO_NODE, type ClusterId } from "../base/ids.ts";
 import type { PeerAddress } from "../ports/network.ts";
+import type { EntryId } from "../raft/log.ts";
 import { BootstrapError } from "./bootstrap.ts";
 import { writeDurableFile } from "./durable-file.ts";
 import { readableMembers } from "./readable-members.ts";
@@ -23,7 +24,7 @@ interface Forcing {
   /** The members that would be removed. */
   readonly others: readonly PeerAddress[];
   /** The last entry that the new cluster would have. */
-  readonly kept: Index;
+  readonly kept: EntryId;
 }
 
 /**
@@ -57,11 +58,12 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
         '"etcdutl snapshot restore DATA-DIR --data-dir NEW"',
     );
   }
-  const ahead = running.find(({ applied = 0 }) => applied > kept);
+  // A former leader's log may be longer, and end in entries that its successor has replaced.
+  const ahead = running.find(({ applied = 0, appliedTerm = 0 }) => applied > kept.index || appliedTerm > kept.term);
   if (!ahead) return;
   throw new BootstrapError(
-    `--force-new-cluster: ${named(ahead)} has applied the log up to entry ${String(ahead.applied)}, and this one has it up to ` +
-      `${String(kept)}: give the flag to that member instead, or stop it if its writes may be lost`,
+    `--force-new-cluster: ${named(ahead)} has applied entry ${String(ahead.applied)}, which this one lacks (its log ends at ` +
+      `${String(kept.index)}, in term ${String(kept.term)}): give the flag to that member instead, or stop it if its writes may be lost`,
   );
 }
 

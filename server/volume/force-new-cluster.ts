@@ -11,6 +11,7 @@ import {
   jointEntryOf,
   leaveJointChange,
 } from "../raft/conf-change.ts";
+import type { EntryId } from "../raft/log.ts";
 import type { Wal } from "../wal/wal.ts";
 import { BootstrapError } from "./bootstrap.ts";
 import type { RecoveredLog } from "../ports/log.ts";
@@ -23,7 +24,7 @@ export interface ForceOptions {
   /** The members as the store has them. */
   readonly members: readonly PeerAddress[];
   /** Called before anything is written, with the members that would be removed and the last entry that is kept; rejects if that is wrong. */
-  readonly check: (others: readonly PeerAddress[], kept: Index) => Promise<void>;
+  readonly check: (others: readonly PeerAddress[], kept: EntryId) => Promise<void>;
 }
 
 /**
@@ -51,7 +52,7 @@ export async function forceNewCluster(options: ForceOptions): Promise<RecoveredL
   if (changes.length === 0) return log;
   await options.check(
     [...members.addresses.values()].filter(({ id }) => id !== selfId),
-    commit,
+    { index: commit, term: (committed.at(-1) ?? log.snapshot)?.term ?? 0 },
   );
   const { term } = log.hardState;
   const entries = changes.map((entry, position) => ({ ...entry, term, index: commit + 1 + position }));

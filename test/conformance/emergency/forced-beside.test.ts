@@ -4,6 +4,22 @@ import { serverBinary } from "../../support/server-binary.ts";
 
 const REFUTED = "a peer takes this member for a removed one, and the majority does not";
 
+test("--force-new-cluster is refused on a former leader whose log is longer, and older, than a running member's", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const former = await cluster.leader();
+  const [holder, lost] = cluster.members.filter((member) => member !== former) as [ClusterMember, ClusterMember];
+  await Promise.all([holder.kill(), lost.kill()]);
+  await Promise.allSettled(Array.from({ length: 50 }, () => former.client.put("never committed", "", 500)));
+  await former.kill();
+  for (const member of [holder, lost]) member.start();
+  await holder.ready();
+  await lost.kill();
+  former.start("--force-new-cluster");
+  await expect(former.ready()).rejects.toThrow("give the flag to that member instead");
+});
+
 test("--force-new-cluster is refused beside a majority; one that was out of reach can be restarted one by one, and after it in a blackout", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
   onTestFinished(() => cluster.destroy());
