@@ -23,6 +23,15 @@ export class Slab {
   }
 }
 
+/** What a part of a request may keep in memory without being counted for it. */
+const MAX_KEPT_BYTES = 8 * 1024;
+
+/** A part of what has come from a client, for a call that may hold it for long: a view if that keeps little else, or else a copy. */
+export function keptPart(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  const view = bytes.subarray(from, to);
+  return bytes.buffer.byteLength - view.length <= MAX_KEPT_BYTES ? view : new Uint8Array(view);
+}
+
 /** The same bytes in memory of their own, if they are a part of something larger. */
 export function detached(bytes: Uint8Array): Uint8Array {
   return bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice();

@@ -9,8 +9,6 @@ import { unpack } from "./unpack.ts";
 export interface MessageEvents {
   /** Counts the body until its messages are handed over. */
   readonly memory: Pick<CallMemory, "keep">;
-  /** Whether somebody still waits for the answer. */
-  readonly isWanted: () => boolean;
   readonly onMessage: (message: Uint8Array) => void;
   /** There are no more; `error` says what was wrong with the last one. */
   readonly onEnd: (error?: RpcError) => void;
@@ -106,8 +104,11 @@ export class RequestMessages {
       const text = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`;
       return new RpcError(Code.UNIMPLEMENTED, text);
     }
+    if (this.#hasEnded) return undefined;
+    const givingUp = new AbortController();
+    this.#stopWaiting = () => givingUp.abort();
     try {
-      return await unpack(message, this.#maxBytes, () => !this.#hasEnded && this.#events.isWanted());
+      return await unpack(message, this.#maxBytes, givingUp.signal);
     } catch (error) {
       const code = error instanceof RangeError ? Code.RESOURCE_EXHAUSTED : Code.INTERNAL;
       return new RpcError(code, `grpc: failed to decompress the message: ${messageOf(error)}`, { cause: error });

@@ -40,7 +40,6 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     });
     this.#messages = new RequestMessages(this.metadata("grpc-encoding"), calling.caller.options.maxReceiveBytes, {
       memory: this.memory,
-      isWanted: () => !this.isCancelled,
       onMessage: (message) => this.#onMessage(message),
       onEnd: (error) => this.#onRequestsEnd(error),
     });

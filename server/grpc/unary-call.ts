@@ -42,7 +42,6 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #read(bytes: Uint8Array, isEnd: boolean): void {
     this.#messages ??= new RequestMessages(this.metadata("grpc-encoding"), this.caller.options.maxReceiveBytes, {
       memory: this.memory,
-      isWanted: () => !this.isCancelled,
       onMessage: (message) => this.#handle(message),
       onEnd: (error) => {
         if (!this.#hasRequest) this.fail(error ?? new RpcError(Code.INTERNAL, "EOF"));

@@ -1,6 +1,5 @@
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
-import { Fifo } from "../base/fifo.ts";
 
 /**
  * Messages that are unpacked at a time, whoever sent them. Each may become a thousand times as large as what came over the
@@ -9,23 +8,36 @@ import { Fifo } from "../base/fifo.ts";
 const MAX_AT_ONCE = 2;
 
 const unzip = promisify(gunzip);
-const waiting = new Fifo<() => void>();
+const waiting = new Set<() => void>();
 let running = 0;
 
-/** What a message holds that was packed with gzip; undefined: nobody wants it any more once its turn has come. */
+/** What a message holds that was packed with gzip; undefined: it was given up before its turn, and is not kept until then. */
 export async function unpack(
   message: Uint8Array,
   maxBytes: number,
-  isWanted: () => boolean,
+  givenUp: AbortSignal,
 ): Promise<Uint8Array | undefined> {
-  if (running === MAX_AT_ONCE) await new Promise<void>((resolve) => waiting.push(resolve));
-  else running++;
+  if (givenUp.aborted) return undefined;
+  if (running < MAX_AT_ONCE) running++;
+  else if (!(await getsTurn(givenUp))) return undefined;
   try {
-    return isWanted() ? await unzip(message, { maxOutputLength: maxBytes }) : undefined;
+    return await unzip(message, { maxOutputLength: maxBytes });
   } finally {
     // The place goes to the next one.
-    const next = waiting.take();
+    const [next] = waiting;
     if (next) next();
     else running--;
   }
+}
+
+function getsTurn(givenUp: AbortSignal): Promise<boolean> {
+  return new Promise((resolve) => {
+    const leave = (): void => {
+      waiting.delete(leave);
+      givenUp.removeEventListener("abort", leave);
+      resolve(!givenUp.aborted);
+    };
+    waiting.add(leave);
+    givenUp.addEventListener("abort", leave);
+  });
 }

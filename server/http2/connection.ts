@@ -1,3 +1,4 @@
+import { keptPart } from "../base/slab.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { readSettings, Setting, settingsPayload } from "./client-settings.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
@@ -235,7 +236,7 @@ export class Connection<Owner> {
     stream.isRequestOver = isEnd;
     if (isPadded) this.streams.consumed(stream, to - from - (end - start));
     if (start === end && !isEnd) return false;
-    this.#events.onData(stream, bytes.subarray(start, end), isEnd);
+    this.#events.onData(stream, keptPart(bytes, start, end), isEnd);
     return true;
   }
 

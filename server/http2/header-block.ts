@@ -1,4 +1,3 @@
-import { concatBytes } from "../base/bytes.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 
 /** A header block that takes more than one frame; nothing else may come on the connection before it is whole. */
@@ -6,7 +5,8 @@ export class HeaderBlock {
   readonly streamId: number;
   readonly isEnd: boolean;
   readonly #maxBytes: number;
-  readonly #parts: Uint8Array[] = [];
+  /** In one piece: a part of no bytes would take a hundred by itself. */
+  #bytes = new Uint8Array(0);
   #length = 0;
 
   constructor(streamId: number, isEnd: boolean, maxBytes: number) {
@@ -22,11 +22,15 @@ export class HeaderBlock {
   add(part: Uint8Array): void {
     this.#length += part.length;
     if (this.#length > this.#maxBytes) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "header list too large");
-    // A copy: the chunks that the parts are in may be much larger.
-    this.#parts.push(part.slice());
+    if (this.#length > this.#bytes.length) {
+      const larger = new Uint8Array(this.#length + (this.#bytes.length >> 1));
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    this.#bytes.set(part, this.#length - part.length);
   }
 
   whole(): Uint8Array {
-    return concatBytes(this.#parts);
+    return this.#bytes.subarray(0, this.#length);
   }
 }

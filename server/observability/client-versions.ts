@@ -2,6 +2,7 @@ import type { LabelledValue } from "../ports/metrics.ts";
 
 /** Versions that are told apart: a client may claim any, and each would be a series for ever. */
 const MAX_VERSIONS = 64;
+const MAX_LENGTH = 64;
 const OTHER = "other";
 const UNKNOWN = "unknown";
 
@@ -13,7 +14,7 @@ export class ClientVersions {
     const calls = this.#calls[kind];
     const known = calls.get(version);
     if (known !== undefined) calls.set(version, known + 1);
-    else if (calls.size < MAX_VERSIONS) calls.set(version, 1);
+    else if (calls.size < MAX_VERSIONS && version.length <= MAX_LENGTH) calls.set(version, 1);
     else calls.set(OTHER, (calls.get(OTHER) ?? 0) + 1);
   }
 

@@ -4,7 +4,7 @@ import { MAX_EVENTS_A_TURN } from "../grpc/http2-session.ts";
 import type { AnswerStreams, Session, SessionParts } from "../grpc/session.ts";
 import { PART_BYTES } from "../http2/data-sender.ts";
 import type { ErrorCode } from "../http2/error-code.ts";
-import { headerField, type HeaderField } from "../http2/header-field.ts";
+import type { HeaderField } from "../http2/header-field.ts";
 import { RequestHeaders } from "../http2/request-headers.ts";
 import { Stream } from "../http2/stream.ts";
 import { CallAccount } from "../rpc/call-account.ts";
@@ -129,9 +129,7 @@ export class DistantSession<Owner> implements Session<Owner>, AnswerStreams<Owne
     this.#count();
   }
 
-  #learn({ texts, isTruncated, slot }: NewHeaders): RequestHeaders {
-    const fields: HeaderField[] = [];
-    for (let at = 0; at < texts.length; at += 2) fields.push(headerField(must(texts[at]), must(texts[at + 1])));
+  #learn({ fields, isTruncated, slot }: NewHeaders): RequestHeaders {
     const headers = new RequestHeaders(fields, isTruncated);
     if (slot !== undefined) this.#knownHeaders[slot] = headers;
     return headers;

@@ -37,8 +37,8 @@ export interface Orders {
 
 /** Headers that the member's thread does not know yet. */
 export interface NewHeaders {
-  /** Names and values in turn. */
-  readonly texts: readonly string[];
+  /** The very objects: HPACK repeats a field for one byte, and a message copies an object once. */
+  readonly fields: readonly HeaderField[];
   readonly isTruncated: boolean;
   /** The number by which later requests name them; undefined: they are not kept. */
   readonly slot: number | undefined;

@@ -155,7 +155,7 @@ export class RelayedConnection implements Recipient<Orders>, RequestEvents<numbe
     if (slot !== undefined) this.#knownHeaders[slot] = headers;
     return {
       slot,
-      texts: headers.fields.flatMap(({ name, value }) => [name, value]),
+      fields: headers.fields,
       isTruncated: headers.isTruncated,
     };
   }

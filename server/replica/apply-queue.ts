@@ -108,9 +108,10 @@ export class ApplyQueue {
           if (rest !== undefined) await rest;
           applied.advanceTo(entry.index);
         }
+        // After each entry: a few bytes of it may write all values again (`ignore_value`).
+        if (flusher.isOverfull) await flusher.flush();
         if (++sinceLook < CLOCK_EVERY) continue;
         sinceLook = 0;
-        if (flusher.isOverfull) await flusher.flush();
         if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;
         await nextTurn(clock);
         sliceStartMs = clock.monotonicMs();

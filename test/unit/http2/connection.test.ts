@@ -436,3 +436,11 @@ test("more requests at a time than allowed are refused", () => {
   expect(client.sent()).toEqual(["RST_STREAM 3 REFUSED_STREAM"]);
   expect(client.events).toEqual(["request 1 /a"]);
 });
+
+test("a body does not keep the frames in memory that came with it", () => {
+  const client = greeted();
+  const kept: number[] = [];
+  client.onData = (_, bytes) => void kept.push(bytes.buffer.byteLength);
+  client.receive(request(1), frame(FRAME.data, 0, 1, new Uint8Array(4096)), frame(99, 0, 0, new Uint8Array(16_000)));
+  expect(kept).toEqual([4096]);
+});

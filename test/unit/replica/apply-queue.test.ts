@@ -236,7 +236,7 @@ describe("the apply queue", () => {
     flusher.isOverfull = true;
     const entries = Array.from({ length: 20 }, (_, i) => put(i + 1, String(i)));
     queue.push({ entries, done: () => happened.push("done") });
-    expect(applied.value).toBe(16);
+    expect(applied.value).toBe(1);
     await settle();
     expect(happened).toEqual(["flushed", "done", "batch"]);
   });
