@@ -8,6 +8,7 @@ import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "../raft/local-target.ts
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Ready } from "../raft/ready.ts";
 import type { Wal } from "../wal/wal.ts";
+import { DeferredCommit } from "./deferred-commit.ts";
 import type { HeartbeatPace } from "./heartbeat-pace.ts";
 import type { StuckDisk } from "./stuck-disk.ts";
 
@@ -47,6 +48,7 @@ const RETRY_MS = 10;
  */
 export class ReadyLoop {
   readonly #options: ReadyLoopOptions;
+  readonly #commit: DeferredCommit;
   #isScheduled = false;
   #isStopped = false;
   /** Appends follow one another, also across the installation of a snapshot. */
@@ -60,6 +62,7 @@ export class ReadyLoop {
   constructor(options: ReadyLoopOptions) {
     this.#options = options;
     this.#hardState = options.log.initialState().hardState;
+    this.#commit = new DeferredCommit(options, options.log.lastIndex());
   }
 
   /** Something changed in raft or waits for it: look at it when this turn of the event loop ends. */
@@ -82,6 +85,7 @@ export class ReadyLoop {
     this.#isStopped = true;
     this.#retry?.cancel();
     await this.#lastAppend;
+    this.#commit.flush();
   }
 
   /**
@@ -186,13 +190,11 @@ export class ReadyLoop {
     const hardState = hardStateOf(message);
     const changesVote =
       hardState !== undefined && (hardState.term !== this.#hardState.term || hardState.vote !== this.#hardState.vote);
+    const sync = entries.length > 0 || changesVote || snapshot !== undefined;
+    this.#commit.onAppend(entries);
+    const isDeferred = !sync && (!hardState || this.#commit.defers(this.#hardState.commit));
     if (hardState) this.#hardState = hardState;
-    const written = this.#options.wal.append({
-      entries,
-      ...(hardState && { hardState }),
-      ...(snapshot && { snapshot: snapshot.metadata }),
-      sync: entries.length > 0 || changesVote || snapshot !== undefined,
-    });
+    const written = this.#options.wal.append({ entries, hardState, snapshot: snapshot?.metadata, sync, isDeferred });
     return this.#options.stuckDisk?.watch(written) ?? written;
   }
 

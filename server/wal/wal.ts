@@ -38,6 +38,8 @@ export interface WalAppend {
   readonly snapshot?: WalSnapshot | undefined;
   /** Whether it must be on disk when the promise resolves. */
   readonly sync: boolean;
+  /** For at most a hard state, without `sync`: it is kept back until the next append that is not deferred. */
+  readonly isDeferred?: boolean;
 }
 
 /** How a log is written; all have defaults. */
@@ -101,6 +103,7 @@ export class Wal {
   #file: DiskFile;
   #offset: number;
   #hardState: HardState;
+  #deferred: HardState | undefined;
   #lastIndex: Index;
   #waiting: Waiting[] = [];
   #running: Promise<void> | undefined;
@@ -262,17 +265,26 @@ export class Wal {
     return this.#waiting.splice(0, count);
   }
 
-  #encode({ snapshot, entries, hardState }: WalAppend): void {
+  #encode({ snapshot, entries, hardState, isDeferred }: WalAppend): void {
+    if (isDeferred) {
+      this.#deferred = hardState ?? this.#deferred;
+      return;
+    }
+    // First: a snapshot's marker counts only if the log says that its index is committed.
+    if (this.#deferred) this.#encodeState(this.#deferred);
     if (snapshot) {
       this.#writer.snapshot(snapshot);
       this.#lastIndex = Math.max(this.#lastIndex, snapshot.index);
     }
     for (const entry of entries) this.#writer.entry(entry);
     this.#lastIndex = entries.at(-1)?.index ?? this.#lastIndex;
-    if (hardState) {
-      this.#writer.hardState(hardState);
-      this.#hardState = hardState;
-    }
+    if (hardState) this.#encodeState(hardState);
+  }
+
+  #encodeState(hardState: HardState): void {
+    this.#writer.hardState(hardState);
+    this.#hardState = hardState;
+    this.#deferred = undefined;
   }
 
   async #write(batch: readonly Waiting[]): Promise<void> {

@@ -225,6 +225,14 @@ describe("the ready loop", () => {
     expect(writes[1]?.append.sync).toBe(false);
   });
 
+  test("a commit index waits a little for the next entries, unless it may commit a change of members", () => {
+    turn({ messages: [append({ entries: [entry(1), { ...entry(2), type: 1 }, entry(3)], term: 1 })] });
+    turn({ messages: [1, 2, 3].map((commit) => append({ term: 1, commit })) });
+    expect(writes.map((write) => write.append.isDeferred)).toEqual([false, false, false, true]);
+    clock.advance(10);
+    expect(writes[4]?.append).toEqual({ entries: [], sync: false });
+  });
+
   test("hands over the next write while the first is under way", () => {
     turn({ messages: [append({ entries: [entry(1)] })] });
     turn({ messages: [append({ entries: [entry(2)] })] });

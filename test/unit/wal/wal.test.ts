@@ -283,3 +283,14 @@ test("a log that is handed over goes on elsewhere, and takes nothing more here",
   expect(entries.map(({ index }) => index)).toEqual(Array.from({ length: 30 }, (_, i) => i + 1));
   expect(hardState).toEqual(state(9));
 });
+
+test("a deferred hard state costs no write, and is written with whatever comes next", async () => {
+  const { disk, wal } = await newWal();
+  await wal.append({ entries: [entry(1)], hardState: state(0), sync: true });
+  const counts = counted(disk);
+  await wal.append({ entries: [], hardState: state(1), sync: false, isDeferred: true });
+  expect(counts.size).toBe(0);
+  await wal.append({ entries: [], snapshot: { index: 1, term: 1, confState }, sync: true });
+  await wal.close();
+  expect((await Wal.open(disk, folder, { from })).hardState).toEqual(state(1));
+});
