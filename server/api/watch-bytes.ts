@@ -6,7 +6,7 @@ const knownBytes = new WeakMap<readonly Event[], number>();
 
 /** What events take while they wait, as an estimate. */
 export function bytesIn(events: readonly Event[]): number {
-  const known = knownBytes.get(events);
+  const known = events.length < REMEMBERED_FROM ? undefined : knownBytes.get(events);
   if (known !== undefined) return known;
   const bytes = events.reduce((sum, { kv, prevKv }) => sum + recordBytes(kv) + recordBytes(prevKv) + 64, 0);
   if (events.length >= REMEMBERED_FROM) knownBytes.set(events, bytes);

@@ -12,6 +12,7 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import { headerOf } from "./header.ts";
 import { bytesIn } from "./watch-bytes.ts";
+import { WatchPace } from "./watch-pace.ts";
 import { MAX_MERGED_BYTES, WatchSender, type ResponseForm, type WatchSenderOptions } from "./watch-sender.ts";
 
 /**
@@ -24,6 +25,8 @@ const MAX_MERGED = 1000;
 const CONTROL_BYTES = 512;
 /** Bytes that watchers may leave in the queue when they are cancelled before it is cleared of them. */
 const MAX_LEFT_BYTES = MAX_QUEUED_BYTES / 4;
+/** Bytes that a stream may gather while it rests. */
+const MAX_RESTING_BYTES = MAX_QUEUED_BYTES / 4;
 
 /** One response on its way out. */
 interface Queued {
@@ -53,6 +56,8 @@ export interface WatchVoice extends ResponseForm {
   queuedEvents: number;
   /** How many answers about progress there had been when the oldest of what waits came. */
   progressBefore: number;
+  /** When it had its last response. */
+  toldMs: number;
   /** What waits is not said any more. */
   isCancelled: boolean;
   /** The last response that waits: what comes next goes out in it. */
@@ -69,6 +74,7 @@ export function makeVoice(id: bigint, { prevKv, fragment }: WatchCreateRequest):
     queuedBytes: 0,
     queuedEvents: 0,
     progressBefore: 0,
+    toldMs: Number.NEGATIVE_INFINITY,
     isCancelled: false,
     last: undefined,
     history: undefined,
@@ -84,6 +90,7 @@ export class WatchQueue {
   readonly #options: WatchQueueOptions;
   readonly #tallies: Node["tallies"]["watches"];
   readonly #sender: WatchSender;
+  readonly #pace: WatchPace;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
   /** What passes over history have brought, and is not queued yet. */
@@ -92,10 +99,11 @@ export class WatchQueue {
   /** What is in the queue besides, of watchers that were cancelled. */
   #leftBytes = 0;
   #onRoom: () => void = () => undefined;
-  /** The last one of an answer with events. */
-  #header: ResponseHeader;
+  /** The last one of an answer with events, until all is sent: the term may be another one later. */
+  #header: { readonly revision: Revision; readonly header: ResponseHeader } | undefined;
   /** Answers without events so far: no event may overtake one, for it says how far its watchers have come. */
   #controls = 0;
+  #sentControls = 0;
   /** Those of them that say how far everybody has come. */
   #progressAnswers = 0;
   #isPumping = false;
@@ -104,8 +112,8 @@ export class WatchQueue {
   constructor(options: WatchQueueOptions) {
     this.#options = options;
     this.#sender = new WatchSender(options);
+    this.#pace = new WatchPace(options.node.clock);
     this.#tallies = options.node.tallies.watches;
-    this.#header = headerOf(options.node);
   }
 
   /** While it does, watchers go on; then they read history again later. */
@@ -197,6 +205,7 @@ export class WatchQueue {
   close(): void {
     this.#isClosed = true;
     this.#sender.close();
+    this.#pace.wake();
     this.#countEvents(-this.#queuedEvents);
     this.#queue.clear();
     this.#queuedBytes = 0;
@@ -240,10 +249,8 @@ export class WatchQueue {
   /** Thousands of watchers are often told of the same revision. */
   #headerAt(revision: Revision): ResponseHeader {
     const { node } = this.#options;
-    if (this.#header.revision !== BigInt(revision) || this.#header.raftTerm !== BigInt(node.raftStatus.term)) {
-      this.#header = headerOf(node, revision);
-    }
-    return this.#header;
+    if (this.#header?.revision !== revision) this.#header = { revision, header: headerOf(node, revision) };
+    return this.#header.header;
   }
 
   #enqueue(queued: Queued): void {
@@ -259,6 +266,8 @@ export class WatchQueue {
   #count(voice: WatchVoice | undefined, bytes: number, events: number): void {
     this.#queuedBytes += bytes;
     this.#tellBacklog();
+    // Somebody waits for an answer without events.
+    if (!voice || this.#queuedBytes > MAX_RESTING_BYTES) this.#pace.wake();
     if (!voice) return;
     voice.queuedBytes += bytes;
     voice.queuedEvents += events;
@@ -279,6 +288,9 @@ export class WatchQueue {
   async #pump(): Promise<void> {
     // What arrives in this turn goes out together.
     await Promise.resolve();
+    const mayRest = this.#sentControls === this.#controls && this.#queuedBytes <= MAX_RESTING_BYTES;
+    const rest = this.#pace.beforeRound(mayRest ? this.#queue.length : 0);
+    if (rest) await rest;
     for (let head = this.#queue.take(); head !== undefined; head = this.#queue.take()) {
       const { voice } = head;
       if (voice?.isCancelled === true) {
@@ -288,6 +300,7 @@ export class WatchQueue {
       const { response, bytes } = head;
       const { length } = response.events;
       if (voice) {
+        this.#pace.onResponse(voice);
         if (voice.last === head) voice.last = undefined;
         voice.queuedBytes -= bytes;
         voice.queuedEvents -= length;
@@ -304,6 +317,8 @@ export class WatchQueue {
       this.#tellBacklog();
       if (this.#hasRoom) this.#onRoom();
     }
+    this.#header = undefined;
+    this.#sentControls = this.#controls;
     this.#isPumping = false;
   }
 }

@@ -64,7 +64,16 @@ function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
   const stream = new WatchStream(node as unknown as Node, call as never, limits);
   for (let at = 0; at < watchers; at++) stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv }));
-  return { stream, sinks, sent, state, tallies: tallies.watches, sending: tallies.watchSending, read: reading.resolve };
+  return {
+    clock: node.clock,
+    stream,
+    sinks,
+    sent,
+    state,
+    tallies: tallies.watches,
+    sending: tallies.watchSending,
+    read: reading.resolve,
+  };
 }
 
 test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
@@ -150,4 +159,23 @@ test("what a client was told to have seen is sent before the word that its watch
     [1n, 0, true],
   ]);
   stream.close();
+});
+
+test.each([
+  { watchers: 100, everyMs: 1, least: 20, most: 25 },
+  { watchers: 100, everyMs: 200, least: 1000, most: 1000 },
+  { watchers: 10, everyMs: 1, least: 1000, most: 1000 },
+])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (one) => {
+  const { clock, sinks, sent, read } = watchedStream({ watchers: one.watchers });
+  read();
+  for (let revision = 2; revision < 1052; revision++) {
+    if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
+    await new Promise(setImmediate);
+    clock.advance(one.everyMs);
+  }
+  await new Promise(setImmediate);
+  const counts = sent.filter(({ watchId, created }) => watchId === 0n && !created).map(({ events }) => events.length);
+  expect(counts.reduce((a, b) => a + b)).toBe(1000);
+  expect(counts.length).toBeGreaterThanOrEqual(one.least);
+  expect(counts.length).toBeLessThanOrEqual(one.most);
 });
