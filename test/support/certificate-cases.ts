@@ -40,6 +40,7 @@ interface Wish {
   readonly hosts?: readonly string[];
   readonly hash?: string;
   readonly key?: typeof ECDSA | typeof RSA;
+  readonly keys?: webcrypto.CryptoKeyPair;
   readonly more?: readonly x509.Extension[];
 }
 
@@ -56,7 +57,7 @@ async function signed(wish: Wish): Promise<Made> {
     hash = "SHA-256",
     key = ECDSA,
   } = wish;
-  const keys = await crypto.subtle.generateKey(key, true, ["sign", "verify"]);
+  const keys = wish.keys ?? (await crypto.subtle.generateKey(key, true, ["sign", "verify"]));
   const names = hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: (++count).toString(16).padStart(4, "0"),
@@ -209,6 +210,18 @@ export const CERTIFICATE_CASES: readonly CertificateCase[] = [
   both("the authority's signature under another name", false, async () => {
     const top = await authority();
     return { own: await member(top, { issuer: "CN=nobody" }), sent: [], trusted: [top] };
+  }),
+  both("two authorities that have signed each other", true, async () => {
+    const first = await authority();
+    const second = await authority({ by: first });
+    const crossed = await authority({ by: second, subject: first.certificate.subject, keys: first.keys });
+    return { own: await member(second), sent: [], trusted: [second, crossed] };
+  }),
+  both("an authority between that is sent after its expired twin", true, async () => {
+    const top = await authority();
+    const link = await authority({ by: top });
+    const twin = await authority({ by: top, subject: link.certificate.subject, keys: link.keys, from: -3, to: -2 });
+    return { own: await member(link), sent: [twin, link], trusted: [top] };
   }),
   both("a signature with SHA-1", false, () => under({}, { hash: "SHA-1" })),
   both("a demand that nobody knows", false, () => under({}, { more: [unknownExtension(true)] })),

@@ -30,6 +30,7 @@ async function world(): Promise<World> {
     writeFileSync(certFile, [chain.own, ...chain.sent].map(pem).join("\n"));
     writeFileSync(keyFile, await keyText(chain.own));
     files.set(one, { certFile, keyFile });
+    writeFileSync(`${certFile}.ca`, [trusted[0], ...chain.trusted.map(pem)].join("\n"));
     trusted.push(...chain.trusted.map(pem));
   }
   const trustedCaFile = join(folder, "trusted.pem");
@@ -70,6 +71,9 @@ test("a caller's certificate is good where it is for etcd", async () => {
   expect(await table((one) => isAnswered(theirs, client(one)))).toEqual(expected);
   const ours = await listenTls({ ...server, trustedCaFile });
   expect(await table((one) => isAnswered(ours.port, client(one)))).toEqual(expected);
+  // Chains are read in another way where no two trusted authorities have signed each other.
+  const alone = (one: CertificateCase) => listenTls({ ...server, trustedCaFile: `${filesOf(one).certFile}.ca` });
+  expect(await table(async (one) => isAnswered((await alone(one)).port, client(one)))).toEqual(expected);
 });
 
 /** Whether somebody who is led to a server with the certificate of a case says anything to it. */
