@@ -4,6 +4,8 @@ import { Code, type Status } from "../rpc/status.ts";
 import { timeoutMsOf } from "../rpc/timeout-header.ts";
 
 const TYPE = "application/grpc";
+/** Characters of a header that a refusal repeats: one byte on the wire may name thousands. */
+const MAX_QUOTED = 256;
 
 /** Whether a request is a call; what follows the type names a codec, of which there is one. */
 export function isCall(headers: RequestHeaders): boolean {
@@ -37,19 +39,22 @@ export class CallTable {
   requestOf(headers: RequestHeaders): CallRequest {
     const verb = headers.get(":method") ?? "";
     if (verb !== "POST") {
-      const message = `Received a HEADERS frame with :method ${JSON.stringify(verb)} which should be POST`;
+      const message = `Received a HEADERS frame with :method ${JSON.stringify(verb.slice(0, MAX_QUOTED))} which should be POST`;
       return { refusal: { code: Code.INTERNAL, message }, httpStatus: 405 };
     }
     const timeout = headers.get("grpc-timeout");
     const timeoutMs = timeoutMsOf(timeout);
     if (timeout !== undefined && timeoutMs === undefined) {
-      const message = `malformed grpc-timeout: ${JSON.stringify(timeout)}`;
+      const message = `malformed grpc-timeout: ${JSON.stringify(timeout.slice(0, MAX_QUOTED))}`;
       return { refusal: { code: Code.INTERNAL, message }, httpStatus: 400 };
     }
     const path = headers.get(":path") ?? "";
     const method = this.#methods.get(path);
     if (method) return { method, timeoutMs };
-    return { refusal: { code: Code.UNIMPLEMENTED, message: unknownMethodText(path, this.#services) }, httpStatus: 200 };
+    return {
+      refusal: { code: Code.UNIMPLEMENTED, message: unknownMethodText(path.slice(0, MAX_QUOTED), this.#services) },
+      httpStatus: 200,
+    };
   }
 }
 

@@ -11,12 +11,18 @@ export const ANSWER_HEADERS: readonly HeaderField[] = frequentFields(headerField
 /** What a call ends with that has gone well. */
 export const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
 
+/** Characters of a status that are sent: it may quote a request, and clients take few kilobytes of trailers. */
+const MAX_MESSAGE_LENGTH = 4096;
+
 const utf8 = new TextEncoder();
 
 /** What a call ends with. */
 export function trailersOf({ code, message }: Status): readonly HeaderField[] {
   if (code === Code.OK) return OK_TRAILERS;
-  return [headerField("grpc-status", String(code)), headerField("grpc-message", encodedMessage(message))];
+  return [
+    headerField("grpc-status", String(code)),
+    headerField("grpc-message", encodedMessage(message.slice(0, MAX_MESSAGE_LENGTH))),
+  ];
 }
 
 /** A whole answer that says nothing but how the call has ended. */

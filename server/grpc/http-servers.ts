@@ -4,6 +4,7 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
+import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpAnswer } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
@@ -45,6 +46,7 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
   );
   http1.maxHeadersCount = 0;
   watchDeadlines(http1);
+  http1.on("connection", paceInput);
   if (accounts) countBuffers(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,

@@ -40,6 +40,7 @@ export interface ConnectionLimits {
 const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Bytes that may wait for a client that does not read, before nothing more is read from it either. */
 const MAX_UNSENT_BYTES = 256 * 1024;
+const HEADER_BYTES_AN_EVENT = 1024;
 /** Streams whose windows one more frame pays for: a change of all windows touches each stream that is open. */
 const STREAMS_PER_FRAME = 100;
 /** Requests that hear in one turn that their connection is gone. */
@@ -78,6 +79,8 @@ export class Connection<Owner> {
   #drainTicks: number | undefined;
   #isRefusing = false;
   #isClosed = false;
+  /** Events that this `advance` has had; large headers count for several. */
+  #work = 0;
   #nowMs = 0;
 
   constructor(limits: ConnectionLimits, events: RequestEvents<Owner>) {
@@ -114,12 +117,12 @@ export class Connection<Owner> {
    */
   advance(nowMs: number, maxEvents: number): boolean {
     this.#nowMs = nowMs;
-    let events = 0;
+    this.#work = 0;
     try {
       while (!this.#isClosed) {
-        if (events >= maxEvents || this.#output.length > MAX_UNSENT_BYTES) return true;
+        if (this.#work >= maxEvents || this.#output.length > MAX_UNSENT_BYTES) return true;
         if (!this.#reader.next()) return false;
-        if (this.#onFrame()) events++;
+        if (this.#onFrame()) this.#work++;
         else this.#spend(1);
       }
     } catch (error) {
@@ -280,6 +283,7 @@ export class Connection<Owner> {
   }
 
   #onBlock(streamId: number, headers: RequestHeaders, isEnd: boolean): boolean {
+    this.#work += Math.floor(headers.size / HEADER_BYTES_AN_EVENT);
     const { streams } = this;
     const open = streams.get(streamId);
     if (open) {

@@ -1,0 +1,69 @@
+import type { Readable } from "node:stream";
+import { Fifo } from "../base/fifo.ts";
+import { roomInTurn } from "../rpc/room-in-turn.ts";
+
+/** What a connection may bring into one turn of the event loop without waiting, and what all of them may. */
+const FREE_BYTES = 4096;
+const ALL_FREE_BYTES = 64 * 1024;
+/** What it brings each time that it has waited. */
+const SLICE_BYTES = 8192;
+/** What a chunk counts for at least: with TLS each byte may be one. */
+const CHUNK_BYTES = 256;
+
+const broughtBytes = new Map<Readable, number>();
+let allBroughtBytes = 0;
+
+/**
+ * Passes a socket's input on in slices that share the turns of the event loop. Node reads up to 2 MiB of a socket at a time, and a
+ * parser of HTTP/1.1 or of WebSockets cannot be stopped within what it is given: in chunks or pings of six bytes that takes a second.
+ * It stands beneath the stream, because Node's server resumes a paused one whenever it likes.
+ */
+export function paceInput(socket: Readable): void {
+  const push = socket.push.bind(socket);
+  // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
+  const read = socket._read.bind(socket);
+  /** Null is the end of the input. */
+  const waiting = new Fifo<{ rest: Uint8Array | null }>();
+  let isComing = false;
+
+  const passSlice = (): void => {
+    isComing = false;
+    const first = waiting.peek();
+    if (!first || socket.destroyed) return;
+    const { rest } = first;
+    if (rest && rest.length > SLICE_BYTES) first.rest = rest.subarray(SLICE_BYTES);
+    else waiting.take();
+    push(rest && rest.subarray(0, SLICE_BYTES));
+  };
+  const passSoon = (): void => {
+    if (!isComing) void roomInTurn().then(passSlice);
+    isComing = true;
+  };
+  Object.assign(socket, {
+    push(chunk: Uint8Array | null): boolean {
+      if (waiting.length === 0 && (chunk === null || isFree(socket, chunk.length))) return push(chunk);
+      if (waiting.length === 0) passSoon();
+      waiting.push({ rest: chunk });
+      return false;
+    },
+    _read(size: number): void {
+      if (waiting.length > 0) passSoon();
+      else read(size);
+    },
+  });
+}
+
+function isFree(socket: Readable, length: number): boolean {
+  const cost = Math.max(length, CHUNK_BYTES);
+  const brought = (broughtBytes.get(socket) ?? 0) + cost;
+  if (brought > FREE_BYTES || allBroughtBytes + cost > ALL_FREE_BYTES) return false;
+  if (broughtBytes.size === 0) setImmediate(endTurn);
+  broughtBytes.set(socket, brought);
+  allBroughtBytes += cost;
+  return true;
+}
+
+function endTurn(): void {
+  broughtBytes.clear();
+  allBroughtBytes = 0;
+}
