@@ -64,7 +64,7 @@ export class WatchFeed {
       onCompacted: () => {
         this.fail(new DomainError("compacted"));
       },
-      get isReady() {
+      isReady() {
         return hasMuchRoom();
       },
     };

@@ -118,10 +118,10 @@ export class WatchQueue {
 
   /** While it does, watchers go on; then they read history again later. */
   get takesEvents(): boolean {
-    return this.#hasRoom && this.#sender.hasRoom;
+    return this.#hasRoom() && this.#sender.hasRoom;
   }
 
-  get #hasRoom(): boolean {
+  #hasRoom(): boolean {
     return this.#queuedBytes < MAX_QUEUED_BYTES;
   }
 
@@ -133,7 +133,7 @@ export class WatchQueue {
 
   /** Resolves when there is room, or nobody left to read. */
   async room(): Promise<void> {
-    while (!this.#hasRoom && !this.#isClosed) {
+    while (!this.#hasRoom() && !this.#isClosed) {
       await new Promise<void>((resolve) => {
         this.#onRoom = resolve;
       });
@@ -315,7 +315,7 @@ export class WatchQueue {
       if (this.#isClosed) return;
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#tellBacklog();
-      if (this.#hasRoom) this.#onRoom();
+      if (this.#hasRoom()) this.#onRoom();
     }
     this.#header = undefined;
     this.#sentControls = this.#controls;

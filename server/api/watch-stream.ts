@@ -189,7 +189,7 @@ export class WatchStream {
         this.#compacted.add(voice.id);
         queue.push({ watchId: voice.id, canceled: true, compactRevision: BigInt(compactRevision) }, 0);
       },
-      get isReady() {
+      isReady() {
         return queue.hasMuchRoom;
       },
     };

@@ -43,7 +43,7 @@ export interface WatchSink {
   /** History from the wanted revision on is gone; the watcher is no more. */
   onCompacted(compactRevision: Revision): void;
   /** Whether it would take events again after having refused. */
-  readonly isReady: boolean;
+  isReady(): boolean;
 }
 
 /** A watcher's place in history. Its owner removes it when its stream ends. */
@@ -223,7 +223,7 @@ export class Watchers {
     for (const watcher of this.#behind) {
       if (this.#reading.has(watcher)) continue;
       const distance = this.#distanceOf(watcher);
-      if (waiting.get(distance) !== 0) waiting.set(distance, watcher.sink.isReady ? 0 : RETRY_MS);
+      if (waiting.get(distance) !== 0) waiting.set(distance, watcher.sink.isReady() ? 0 : RETRY_MS);
       if (waiting.size === 2 && waiting.get("near") === 0 && waiting.get("far") === 0) break;
     }
     for (const [distance, delayMs] of waiting) this.#startCatchUp(distance, delayMs);
@@ -337,7 +337,7 @@ export class Watchers {
     const batch: Watcher[] = [];
     for (const watcher of this.#behind) {
       if (this.#reading.has(watcher)) continue;
-      if (!watcher.sink.isReady) watcher.letGoOfHistory();
+      if (!watcher.sink.isReady()) watcher.letGoOfHistory();
       else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
     }
     return batch;
@@ -356,5 +356,5 @@ export class Watchers {
 
 /** Takes out those whose readers have not taken what they were given. */
 function letGoOfBusy(reading: Set<Watcher>): void {
-  for (const watcher of reading) if (!watcher.sink.isReady) reading.delete(watcher);
+  for (const watcher of reading) if (!watcher.sink.isReady()) reading.delete(watcher);
 }

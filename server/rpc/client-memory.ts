@@ -76,7 +76,7 @@ export class ClientMemory {
 
   /** Whether a call that is not waiting yet may go on. It overtakes only larger ones of its connection. */
   hasRoom(account: ConnectionAccount, bytes: number): boolean {
-    if (this.waiting.isEmpty && !this.#isFull) return true;
+    if (this.waiting.isEmpty && !this.#isFull()) return true;
     const first = this.waiting.firstOf(account.link.host, account);
     return (!first || first.bytes > bytes) && this.#isWithinShare(account, bytes);
   }
@@ -91,7 +91,7 @@ export class ClientMemory {
   look(): void {
     const accounts = [...this.#hosts.values()].flatMap((host) => Array.from(host.accounts));
     for (const account of accounts) account.look();
-    if (!this.#isFull) return;
+    if (!this.#isFull()) return;
     const patience = this.waiting.isEmpty ? MAX_STALLED_LOOKS : STALLED_LOOKS;
     const stalled = accounts.filter(
       (account) => account.stalledLooks >= patience && !this.#isWithinShare(account, LEAST_SHARE_BYTES),
@@ -101,7 +101,7 @@ export class ClientMemory {
     this.waiting.take(({ connection }) => connection.totals.answerBytes === 0 && this.#isBelowTwice)?.admit();
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.totals.answerBytes >= this.limits.roomBytes;
   }
 
@@ -130,7 +130,7 @@ export class ClientMemory {
   #admit(): void {
     this.#isAdmitComing = false;
     const mayGo = ({ connection, bytes }: RoomWaiter): boolean =>
-      !connection.isClosed && (!this.#isFull || this.#isWithinShare(connection, bytes));
+      !connection.isClosed && (!this.#isFull() || this.#isWithinShare(connection, bytes));
     for (let calls = 0, bytes = 0; calls < MAX_ADMITTED && bytes < MAX_ADMITTED_BYTES; calls++) {
       const next = this.waiting.take(mayGo);
       if (!next) return;

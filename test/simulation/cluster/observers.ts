@@ -41,7 +41,7 @@ export class Observers {
     const { process } = member;
     const record = watches.open(new WatchRecord(`watcher of all keys at ${member.name}`, from));
     node.watch(ALL, from, {
-      isReady: true,
+      isReady: () => true,
       deliver: (events, revision) => {
         if (process?.isAlive !== true) return true;
         const changes = changesOf(events);
@@ -69,7 +69,7 @@ export class Observers {
     const record = watches.open(new WatchRecord(`slow watcher at ${member.name}`, from, isWatchedSlowly));
     let readyMs = 0;
     node.watch({ ...ALL, key: Buffer.from("k2"), rangeEnd: Buffer.from("k4") }, from, {
-      get isReady() {
+      isReady() {
         return time.nowMs >= readyMs;
       },
       deliver: (events, revision) => {

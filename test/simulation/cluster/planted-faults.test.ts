@@ -50,8 +50,8 @@ const swallowsEvents = (node: Node): Node =>
   spoiled(node, {
     watch: (target, from, sink) =>
       node.watch(target, from, {
-        get isReady() {
-          return sink.isReady;
+        isReady() {
+          return sink.isReady();
         },
         deliver: (events, revision, header) =>
           isOfSomeKeys(target) && revision % 10 === 0 ? true : sink.deliver(events, revision, header),

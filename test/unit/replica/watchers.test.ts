@@ -17,7 +17,8 @@ const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learner
 class TestSink implements WatchSink {
   readonly got: string[] = [];
   compactedAt: Revision | undefined;
-  isReady = true;
+  hasRoom = true;
+  readonly isReady = (): boolean => this.hasRoom;
   accepts = Infinity;
 
   readonly headers: Revision[] = [];
@@ -26,7 +27,7 @@ class TestSink implements WatchSink {
     this.headers.push(headerRevision);
     this.got.push(`${String(revision)} ${events.map(({ kv }) => `${text(kv?.key)}=${text(kv?.value)}`).join(" ")}`);
     if (--this.accepts > 0) return true;
-    this.isReady = false;
+    this.hasRoom = false;
     return false;
   }
 
@@ -91,7 +92,7 @@ describe("watchers", () => {
     watch(2, sink);
     while (sink.got.length < rows) {
       sink.accepts = 200;
-      sink.isReady = true;
+      sink.hasRoom = true;
       clock.advance(100);
       await turns();
     }
@@ -150,7 +151,7 @@ describe("watchers", () => {
     sink.deliver = (events, revision, headerRevision) => {
       const takesMore = deliver(events, revision, headerRevision);
       // Its reader takes everything in the next microtask, while the store is still being read.
-      if (!takesMore) queueMicrotask(() => Object.assign(sink, { isReady: true, accepts: 2 }));
+      if (!takesMore) queueMicrotask(() => Object.assign(sink, { hasRoom: true, accepts: 2 }));
       return takesMore;
     };
     watch(2, sink);
@@ -190,7 +191,7 @@ describe("watchers", () => {
     expect(handle.isSynced).toBe(false);
     expect(watchers.behindCount).toBe(1);
     await turns();
-    Object.assign(sink, { isReady: true, accepts: Infinity });
+    Object.assign(sink, { hasRoom: true, accepts: Infinity });
     clock.advance(100);
     await turns();
     expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
@@ -240,14 +241,14 @@ describe("watchers", () => {
     watch(0, quick);
     watch(0, slow);
     await turns();
-    slow.isReady = false;
+    slow.hasRoom = false;
     source.delete("k", "l");
     source.put("b", "1");
     source.apply({ compaction: { revision: BigInt(source.machine.mvcc.currentRevision), physical: false } });
     await turns();
     expect(quick.got.map((line) => line.split(" ").length - 1)).toEqual([1500, 1]);
     expect(quick.compactedAt).toBeUndefined();
-    slow.isReady = true;
+    slow.hasRoom = true;
     clock.advance(100);
     await turns();
     expect([slow.got, slow.compactedAt]).toEqual([[], 1503]);
