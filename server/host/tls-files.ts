@@ -51,6 +51,9 @@ export class ServerTls {
       if (shown !== this.#material.current) server.setSecureContext(this.#material.current);
       shown = this.#material.current;
     });
+    // OpenSSL's own check leaves an error behind if it has tried the wrong one of two authorities of one name, and the next read
+    // would fail with that. This call clears it.
+    server.on("secureConnection", (socket) => void socket.getX509Certificate());
   }
 
   /**

@@ -63,7 +63,8 @@ function isAnswered(port: number, connect: TlsConnect): Promise<boolean> {
 
 test("a caller's certificate is good where it is for etcd", async () => {
   const { trustedCaFile, server, filesOf } = await world();
-  const client = (one: CertificateCase): TlsConnect => clientTls({ ...filesOf(one), trustedCaFile }, silentLogger);
+  const client = (one: CertificateCase, maxVersion?: "TLSv1.2"): TlsConnect =>
+    clientTls({ ...filesOf(one), trustedCaFile, maxVersion }, silentLogger);
   const expected = await table((one) => Promise.resolve(one.asClient));
   const flags = [`--peer-cert-file=${server.certFile}`, `--peer-key-file=${server.keyFile}`];
   const etcd = await startEtcd(tempFolder(), ...flags, `--peer-trusted-ca-file=${trustedCaFile}`);
@@ -71,9 +72,9 @@ test("a caller's certificate is good where it is for etcd", async () => {
   expect(await table((one) => isAnswered(theirs, client(one)))).toEqual(expected);
   const ours = await listenTls({ ...server, trustedCaFile });
   expect(await table((one) => isAnswered(ours.port, client(one)))).toEqual(expected);
-  // Chains are read in another way where no two trusted authorities have signed each other.
+  // Chains are read in another way where no two trusted authorities have signed each other, and TLS 1.2 reads at another time.
   const alone = (one: CertificateCase) => listenTls({ ...server, trustedCaFile: `${filesOf(one).certFile}.ca` });
-  expect(await table(async (one) => isAnswered((await alone(one)).port, client(one)))).toEqual(expected);
+  expect(await table(async (one) => isAnswered((await alone(one)).port, client(one, "TLSv1.2")))).toEqual(expected);
 });
 
 /** Whether somebody who is led to a server with the certificate of a case says anything to it. */
