@@ -666,6 +666,42 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9a-f]{64}$')
                               message: must be 64 lower-case hex digits, as sha256sum prints
+                recovery:
+                  type: object
+                  description: Rebuild a cluster that has lost its quorum for good from one member. Writes that this member lacks are lost. The condition RecoveryPossible says what to write.
+                  required:
+                    - member
+                    - quorumLostAt
+                    - storeRef
+                  properties:
+                    member:
+                      type: string
+                      description: The pod whose data the cluster keeps.
+                      minLength: 1
+                      maxLength: 63
+                    quorumLostAt:
+                      type: string
+                      format: date-time
+                      description: A copy of status.quorumLostAt. It ties the request to this outage, so one that is left in a manifest does nothing in the next.
+                    storeRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: The EtcdBackupStore that gets a snapshot of every survivor before anything is stopped.
+                    attempt:
+                      type: integer
+                      format: int32
+                      description: Raise it to start over with new snapshots.
+                      default: 1
                 paused:
                   type: boolean
                   description: Whether the operator leaves the cluster alone. The status is still kept up to date.
@@ -741,7 +777,11 @@ spec:
                     restoreUID:
                       type: string
                       maxLength: 4096
-                      description: UID of the EtcdRestore.
+                      description: UID of the EtcdRestore; for a recovery, a name that is used only once.
+                    recoveryID:
+                      type: string
+                      maxLength: 4096
+                      description: Digest of the spec.recovery that asked for it, if one did.
                     storeRef:
                       type: object
                       required:
@@ -776,6 +816,10 @@ spec:
                       type: string
                       maxLength: 4096
                       description: What the volumes belonged to before, if that was not the UID of this object.
+                quorumLostAt:
+                  type: string
+                  format: date-time
+                  description: When the quorum was found to be lost. Missing while the cluster serves.
                 seed:
                   type: object
                   description: "The pod that was given leave to found the cluster. Written before the leave is sent: it is given once."
@@ -952,6 +996,14 @@ spec:
                         type: integer
                         format: int64
                         description: Size of its data without what a defragmentation would free.
+                      revision:
+                        type: integer
+                        format: int64
+                        description: Its revision. Without a quorum, the last one that was recorded stays.
+                      lastContactTime:
+                        type: string
+                        format: date-time
+                        description: When it was found to have lost contact with the quorum. Missing while it is healthy.
                       raftTerm:
                         type: integer
                         format: int64

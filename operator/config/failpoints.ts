@@ -7,6 +7,7 @@ export const FAILPOINTS = {
   "after-apply-object": "one of the cluster's objects is applied",
   "after-write-operation": "the step is written to status.operation and has not begun",
   "after-scale-stateful-set": "the StatefulSet has its new number of replicas",
+  "after-back-up-survivor": "the EtcdBackup of a survivor exists, nothing is stopped",
   "after-begin-replacement": "status.restoring is written, the pods run with the former data",
   "after-abandon-replacement": "a restore in place is given up, the former data are the cluster's again",
   "after-end-replacement": "the restored data serve, and the former ones are gone",

@@ -2,7 +2,7 @@ import { failpoint } from "../config/failpoint.ts";
 import { isFault } from "../kube/kube-error.ts";
 import { backupKind } from "../kube/kvorum-kinds.ts";
 import type { GrantSeed, Step } from "../plan/step.ts";
-import { finalBackup } from "../resources/requested-backup.ts";
+import { finalBackup, survivorBackup, type RequestedBackup } from "../resources/requested-backup.ts";
 import { timestamp } from "../types/condition.ts";
 import type { EtcdClusterStatus } from "../types/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
@@ -74,7 +74,12 @@ export async function executeStep(
       return outcome;
     }
     case "FinalBackup":
-      await requestFinalBackup(world, cluster);
+      await requestBackup(world, finalBackup(cluster));
+      await failpoint("after-final-backup");
+      return DONE;
+    case "BackUpSurvivor":
+      await requestBackup(world, survivorBackup(cluster, step.ordinal));
+      await failpoint("after-back-up-survivor");
       return DONE;
   }
 }
@@ -110,14 +115,15 @@ function startedSeed({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
   return { seed: { ...status.seed, started: true } };
 }
 
-async function requestFinalBackup({ client, informers }: ControllerWorld, cluster: EtcdCluster): Promise<void> {
-  const wanted = finalBackup(cluster);
-  if (!wanted) throw new StepError("spec.finalBackup names no store for the last backup");
+async function requestBackup(
+  { client, informers }: ControllerWorld,
+  wanted: RequestedBackup | undefined,
+): Promise<void> {
+  if (!wanted) throw new StepError("the spec names no store for the backup");
   try {
     informers.backups.remember(await client.create(backupKind, wanted));
   } catch (error) {
     // Made before a crash.
     if (!isFault(error, "AlreadyExists")) throw error;
   }
-  await failpoint("after-final-backup");
 }

@@ -26,6 +26,7 @@ import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeFilling } from "./observe-filling.ts";
 import { observeTemplate, observeUpgrade } from "./observe-fleet.ts";
 import { observeOutside } from "./observe-outside.ts";
+import { observeRecovery } from "./observe-recovery.ts";
 import { observeReplacement } from "./observe-replacement.ts";
 import { observedTls } from "./observe-tls.ts";
 import { podCreationTrouble } from "./pod-creation-trouble.ts";
@@ -67,6 +68,7 @@ export async function observeCluster(
   const deletion = deletionOf(world, cluster);
   const filling = await observeFilling(world, cluster);
   const replacement = observeReplacement(world, cluster);
+  const recovery = observeRecovery(world, cluster, objects);
   const change = objects.statefulSet && observeTemplate(world, withAuth(cluster, auth), objects.statefulSet, objects);
   const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster);
@@ -109,6 +111,7 @@ export async function observeCluster(
     members,
     ...(filling && { filling }),
     ...(replacement && { replacement }),
+    ...(recovery && { recovery }),
     objects: partStates,
     refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
@@ -147,11 +150,14 @@ function isDone(objects: readonly ClusterObject[], refused: Refusal["key"]): boo
 }
 
 function latchedOf({ status }: EtcdCluster): Latched {
-  const { clusterID, seed, operation } = status ?? {};
+  const { clusterID, seed, operation, quorumLostAt, voters, members } = status ?? {};
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
     ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
     ...(operation && { operation: operationOf(operation) }),
+    ...(quorumLostAt !== undefined && { quorumLostAt }),
+    ...(voters !== undefined && { voters }),
+    ...(members && { members }),
   };
 }
 

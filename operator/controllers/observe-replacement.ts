@@ -1,5 +1,6 @@
 import { keyOf } from "../kube/object-key.ts";
 import type { Replacement } from "../plan/observation.ts";
+import { recoveryId } from "../resources/recovery-id.ts";
 import { lifeAfter, lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../types/etcd-restore.ts";
@@ -14,7 +15,10 @@ export function observeReplacement(world: ControllerWorld, cluster: EtcdCluster)
   const isOfSurvivor = asking?.status?.snapshot?.member !== undefined;
   if (!restoring) return isAsked ? { isAsked, isOfSurvivor } : undefined;
   const restore = restoresInto(world, cluster).find(({ metadata }) => metadata.uid === restoring.restoreUID);
-  const isGivenUp = restore?.status?.phase === "Failed" || isGoing(restore);
+  const isGivenUp =
+    restoring.recoveryID === undefined
+      ? restore?.status?.phase === "Failed" || isGoing(restore)
+      : restoring.recoveryID !== recoveryId(cluster);
   return { isAsked, begun: { isGivenUp, hasWayBack: restoring.formerClusterID !== undefined } };
 }
 

@@ -58,6 +58,7 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
     etcdVersion: rest.version,
     dbSize: Number(rest.dbSize),
     dbSizeInUse: Number(rest.dbSizeInUse),
+    revision: Number(header?.revision ?? 0n),
     raftTerm: Number(rest.raftTerm),
     raftIndex: Number(rest.raftIndex),
     errors: refusal === undefined ? errors : [...errors, refusal],

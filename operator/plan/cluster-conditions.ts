@@ -6,7 +6,7 @@ import { loginRequired, servingBehindLogin } from "./login-required.ts";
 import { complaint, isHealthy, leaderOf } from "./member-pod.ts";
 import type { Observation, Process } from "./observation.ts";
 import { hasQuorum, healthyVoters, voters } from "./quorum.ts";
-import { recoveryPossible } from "./recovery.ts";
+import { recoveryPossible } from "./recovery-possible.ts";
 import { refusalText, seriousRefusals } from "./held-back.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
@@ -18,6 +18,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
   "TlsNeeded",
   "QuorumLost",
+  "RecoveryBlocked",
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "RestoreFailed",

@@ -104,6 +104,8 @@ const TROUBLES = [
   "LoginRequired",
   "BootstrapInterrupted",
   "AdoptionBlocked",
+  "Recovering",
+  "RecoveryBlocked",
   "RestoreFailed",
   "RolloutStalled",
   "ForeignVolume",

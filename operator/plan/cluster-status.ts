@@ -11,6 +11,7 @@ import { memberTable, withOldNumbers } from "./member-table.ts";
 import type { Claim, ObservedTls, Observation } from "./observation.ts";
 import type { Operation } from "./operation.ts";
 import { voters } from "./quorum.ts";
+import { quorumLostAt } from "./recovery-possible.ts";
 
 /** What is told of a cluster beside what was observed. */
 export interface StatusOptions {
@@ -31,7 +32,7 @@ export function clusterStatus(
 ): EtcdClusterStatus {
   const { pods, members, cluster: wanted } = observation;
   const { status: before = {}, metadata } = cluster;
-  const { operation: _before, auth: authBefore, ...kept } = before;
+  const { operation: _before, quorumLostAt: _lost, auth: authBefore, ...kept } = before;
   const isAuthOn = wanted.auth && (wanted.auth.isOn ?? authBefore?.enabled);
   const leader = leaderOf(observation);
   const table = memberTable(observation, before.members);
@@ -39,6 +40,7 @@ export function clusterStatus(
   const version = lowest(versions.map((each) => each.version).filter((each) => each !== ""));
   const etcdVersion = lowest(versions.map((each) => each.etcdVersion));
   const volumeSize = smallest(observation.claims);
+  const lostAt = quorumLostAt(observation, decision);
   return {
     ...kept,
     observedGeneration: wanted.generation,
@@ -51,6 +53,7 @@ export function clusterStatus(
       learners: members.filter(({ isLearner }) => isLearner).length,
       leader: leader?.ordinal === undefined ? "" : podName(metadata.name, leader.ordinal),
     }),
+    ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(version !== undefined && { version }),
     ...(etcdVersion !== undefined && { etcdVersion }),

@@ -24,7 +24,11 @@ export function fillVolume(observation: Observation): Decision | undefined {
     const message = "the pods are stopped until the first volume is filled from the backup";
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, founding(observation));
   }
-  if (pods.length > 0) return pending(observation, `${pods.map(({ name }) => name).join(", ")} still to stop`);
+  if (pods.length > 0)
+    return pending(
+      observation,
+      `${pods.map(({ name }) => name).join(", ")} still to stop${fencingAdvice(observation)}`,
+    );
   if (claim?.terminating === true)
     return pending(observation, `${nameOf(observation)} is being deleted, and made anew`);
   if (!filling.hasStore) {
@@ -34,6 +38,13 @@ export function fillVolume(observation: Observation): Decision | undefined {
   if (claim) return work(observation, claim, filling);
   // What a Job did to a claim that is gone says nothing of the next one.
   return filling.job.kind === "Missing" ? makeClaim(observation) : clearAway(observation, filling);
+}
+
+/** A pod on a silent node may still run. Kubernetes removes it only once somebody vouches that the node is off. */
+function fencingAdvice({ pods }: Observation): string {
+  const silent = pods.filter(({ terminating, process }) => terminating && process.kind === "Unreachable");
+  if (silent.length === 0) return "";
+  return `. If the node of ${silent.map(({ name }) => name).join(" or ")} is down, power it off, then delete the Node or taint it node.kubernetes.io/out-of-service`;
 }
 
 /** The seed has leave, or has had it: what is in its volume counts. Pods of before a restore in place say nothing of that. */

@@ -8,6 +8,12 @@ export function podAt({ pods }: Observation, ordinal: number | undefined): Pod |
   return pods.find((pod) => pod.ordinal === ordinal);
 }
 
+/** The ordinals for which the StatefulSet should have a pod and has none. */
+export function ordinalsWithoutPod(observation: Observation): readonly number[] {
+  const ordinals = Array.from({ length: observation.statefulSet?.replicas ?? 0 }, (_, ordinal) => ordinal);
+  return ordinals.filter((ordinal) => !podAt(observation, ordinal));
+}
+
 /** The claim of an ordinal, if there is one. */
 export function claimAt({ claims }: Observation, ordinal: number | undefined): Claim | undefined {
   return claims.find((claim) => claim.ordinal === ordinal);

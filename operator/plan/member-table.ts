@@ -1,7 +1,7 @@
 import { timestamp } from "../types/condition.ts";
 import type { MemberStatus } from "../types/etcd-cluster-status.ts";
 import { podName } from "../types/names.ts";
-import { complaint, dataOf, isHealthy, leaderOf, podAt } from "./member-pod.ts";
+import { complaint, dataOf, isHealthy, leaderOf, ordinalsWithoutPod, podAt } from "./member-pod.ts";
 import type { Member, Observation, Pod } from "./observation.ts";
 
 /**
@@ -11,6 +11,9 @@ import type { Member, Observation, Pod } from "./observation.ts";
 export function memberTable(observation: Observation, previous: readonly MemberStatus[] = []): readonly MemberStatus[] {
   const { pods, members = [], cluster } = observation;
   const ordinals = new Set([...pods, ...members].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
+  // Without a quorum there is no member list, and a member whose pod is gone would lose its row.
+  if (!observation.members && observation.latched.clusterId !== undefined)
+    for (const ordinal of ordinalsWithoutPod(observation)) ordinals.add(ordinal);
   return [...ordinals]
     .toSorted((a, b) => a - b)
     .map((ordinal) => {
@@ -35,9 +38,19 @@ function row(observation: Observation, ordinal: number, name: string, before: Me
     ...(role && { role }),
     phase,
     healthy,
+    ...(!healthy && before && lastKnown(observation, before)),
     ...runningFields(pod),
     ...(!healthy && { message: complaint(observation, ordinal) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
+  };
+}
+
+/** What a recovery needs to know of a member that is out of touch. */
+function lastKnown({ members, nowMs }: Observation, before: MemberStatus): Partial<MemberStatus> {
+  const lastContactTime = before.healthy ? timestamp(nowMs) : before.lastContactTime;
+  return {
+    ...(lastContactTime !== undefined && { lastContactTime }),
+    ...(!members && before.revision !== undefined && { revision: before.revision }),
   };
 }
 
@@ -72,11 +85,12 @@ function roleOf(observation: Observation, member: Member): NonNullable<MemberSta
 function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
   const process = pod?.process;
   if (process?.kind !== "Running") return {};
-  const { version, dbSize, dbSizeInUse, raftTerm, raftIndex } = process;
+  const { version, dbSize, dbSizeInUse, revision, raftTerm, raftIndex } = process;
   return {
     ...(version !== "" && { version }),
     dbSizeBytes: dbSize,
     dbSizeInUseBytes: dbSizeInUse,
+    revision,
     raftTerm,
     raftIndex,
   };
@@ -90,11 +104,12 @@ export function withOldNumbers(
   return rows.map((now) => {
     const before = previous.find(({ name }) => name === now.name);
     if (before?.phase !== "Running" || now.phase !== "Running") return now;
-    const { dbSizeBytes, dbSizeInUseBytes, raftIndex } = before;
+    const { dbSizeBytes, dbSizeInUseBytes, revision, raftIndex } = before;
     return {
       ...now,
       ...(dbSizeBytes !== undefined && { dbSizeBytes }),
       ...(dbSizeInUseBytes !== undefined && { dbSizeInUseBytes }),
+      ...(revision !== undefined && { revision }),
       ...(raftIndex !== undefined && { raftIndex }),
     };
   });

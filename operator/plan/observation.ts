@@ -1,3 +1,4 @@
+import type { MemberStatus } from "../types/etcd-cluster-status.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/running-member.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
@@ -32,6 +33,27 @@ export interface Observation {
   readonly filling?: Filling;
   /** There is one while a restore in place is asked for or under way. */
   readonly replacement?: Replacement;
+  /** `spec.recovery`. */
+  readonly recovery?: Recovery;
+}
+
+/** A request to rebuild the cluster from one member. */
+export interface Recovery {
+  /** Name of its pod. */
+  readonly member: string;
+  /** Whether the request is about the outage that the cluster is in now. */
+  readonly isCurrent: boolean;
+  readonly backups: readonly SurvivorBackup[];
+}
+
+/** The EtcdBackup that a recovery has asked for of one member. */
+export interface SurvivorBackup {
+  readonly ordinal: number;
+  readonly name: string;
+  readonly state: "Pending" | "Verified" | "Failed";
+  /** 0 until it is stored. */
+  readonly revision: number;
+  readonly message: string;
 }
 
 /** A restore into this very cluster: other data under the same name. */
@@ -42,7 +64,7 @@ export interface Replacement {
   readonly isOfSurvivor?: boolean;
   /** There is one while one is under way. */
   readonly begun?: {
-    /** Whether nobody waits for it any more: its EtcdRestore has failed, or is gone. */
+    /** Whether nobody waits for it any more: its EtcdRestore has failed or is gone, or its recovery is void. */
     readonly isGivenUp: boolean;
     /** Whether the former data can be given back: no restore before it has got as far as to put its own in their place. */
     readonly hasWayBack: boolean;
@@ -135,6 +157,12 @@ export interface Latched {
   readonly seed?: Seed;
   /** `status.operation`. */
   readonly operation?: Operation;
+  /** `status.quorumLostAt`. */
+  readonly quorumLostAt?: string;
+  /** `status.voters`. */
+  readonly voters?: number;
+  /** `status.members`: all that is known of members that no longer answer. */
+  readonly members?: readonly MemberStatus[];
 }
 
 /** The pod that was given leave to found the cluster. */

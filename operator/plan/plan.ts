@@ -14,6 +14,7 @@ import { pause } from "./pause.ts";
 import { type Quorate, hasQuorum } from "./quorum.ts";
 import { quorumLost } from "./quorum-lost.ts";
 import { orWait, unlessHeldBack } from "./held-back.ts";
+import { recover } from "./recover.ts";
 import { repair } from "./repair.ts";
 import { replaceData } from "./replace-data.ts";
 import { grow, shrink } from "./replicas.ts";
@@ -34,7 +35,7 @@ export function plan(observation: Observation): Decision {
 
 /** What the cluster itself needs next, as far as its pods and members are concerned. */
 function course(observation: Observation): Decision {
-  return replaceData(observation, life) ?? life(observation);
+  return replaceData(observation, life) ?? recover(observation, life(observation));
 }
 
 /** From the founding on. */

@@ -1,7 +1,7 @@
 import { RETRY_MS, act, operation, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import { loginRequired, restartForLogin } from "./login-required.ts";
-import { complaint, isHealthy, podAt } from "./member-pod.ts";
+import { complaint, isHealthy, ordinalsWithoutPod, podAt } from "./member-pod.ts";
 import type { Claim, Observation, Pod } from "./observation.ts";
 import { healthyVoters, majority, voters } from "./quorum.ts";
 import { restartOutdated } from "./restart-outdated.ts";
@@ -82,7 +82,10 @@ function describe(observation: Observation): string {
       : `${String(healthyVoters(observation).length)} of ${String(size)} voters are healthy, ${String(majority(size))} are needed`;
   const silent =
     size === 0
-      ? observation.pods.filter((pod) => !pod.ready)
+      ? [
+          ...observation.pods.filter((pod) => !pod.ready),
+          ...ordinalsWithoutPod(observation).map((ordinal) => ({ ordinal })),
+        ]
       : voters(observation).filter((voter) => !isHealthy(observation, voter));
   const complaints = silent.flatMap(({ ordinal }) => {
     return ordinal === undefined ? [] : [complaint(observation, ordinal) + adviceOn(podAt(observation, ordinal))];

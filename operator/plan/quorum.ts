@@ -17,6 +17,17 @@ export function hasQuorum(observation: Observation): observation is Quorate {
   return all.length > 0 && healthyVoters(observation).length + unseen.length >= majority(all.length);
 }
 
+/** Whether any member has a quorum behind it, even one that the operator cannot reach. */
+export function serves({ members, pods }: Observation): boolean {
+  return (
+    members !== undefined ||
+    pods.some(({ process }) => {
+      const votes = process.kind === "LoginRequired" || (process.kind === "Running" && !process.isLearner);
+      return votes && process.healthy;
+    })
+  );
+}
+
 /** The smallest number of voters that is more than half of them. */
 export function majority(size: number): number {
   return Math.floor(size / 2) + 1;

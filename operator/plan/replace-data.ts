@@ -4,7 +4,7 @@ import type { Decision } from "./decision.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { claimAt, hasFreshVolume, podAt } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
-import { hasQuorum } from "./quorum.ts";
+import { hasQuorum, serves } from "./quorum.ts";
 
 /**
  * A restore into a running cluster's own name. All pods stop, so that two clusters never serve under one name; a Job makes the
@@ -34,7 +34,7 @@ export function replaceData(
 function begins(observation: Observation): boolean {
   const { replacement, latched, cluster } = observation;
   if (replacement?.isAsked !== true || cluster.wanted === 0) return false;
-  if (!replacement.begun && replacement.isOfSurvivor && hasQuorum(observation)) return false;
+  if (!replacement.begun && replacement.isOfSurvivor && serves(observation)) return false;
   if (!replacement.begun) return latched.clusterId !== undefined;
   if (!replacement.begun.isGivenUp) return false;
   return latched.clusterId === undefined ? !isReturnable(observation) : isLost(observation);

@@ -12,6 +12,7 @@ export type Step =
   | AddFinalizer
   | ApplyObject
   | ScaleStatefulSet
+  | BackUpSurvivor
   | BeginReplacement
   | AbandonReplacement
   | EndReplacement
@@ -67,12 +68,20 @@ export interface ScaleStatefulSet {
   readonly replicas: number;
 }
 
+/** Create the EtcdBackup of one member for a recovery, by a fixed name. */
+export interface BackUpSurvivor {
+  readonly kind: "BackUpSurvivor";
+  readonly ordinal: number;
+}
+
 /**
  * Write into the status that a restore in place is under way: a new life, and all that it takes to go back. From then on the
  * cluster has no id, and its pods may stop.
  */
 export interface BeginReplacement {
   readonly kind: "BeginReplacement";
+  /** In a recovery: the ordinal whose backup is restored. */
+  readonly survivor?: number;
 }
 
 /** Write the former life and the former id back: the volumes are as they were. */

@@ -3,8 +3,17 @@ import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import type { EtcdBackupSpec } from "../types/etcd-backup.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { API_VERSION } from "../types/kind.ts";
-import { ANNOTATIONS, FIELD_MANAGER, finalBackupName, LABELS, scheduledBackupName } from "../types/names.ts";
+import {
+  ANNOTATIONS,
+  FIELD_MANAGER,
+  finalBackupName,
+  LABELS,
+  podName,
+  scheduledBackupName,
+  survivorBackupName,
+} from "../types/names.ts";
 import type { Labels } from "./kubernetes-objects.ts";
+import { recoveryId } from "./recovery-id.ts";
 
 /** An EtcdBackup that nobody wrote by hand. */
 export interface RequestedBackup {
@@ -41,6 +50,20 @@ export function finalBackup({ metadata, spec }: EtcdCluster): RequestedBackup | 
   return {
     ...requested(finalBackupName(metadata.name, metadata.uid), metadata.namespace, { labels }),
     spec: { clusterRef: { name: metadata.name }, storeRef: spec.finalBackup.storeRef, deletionPolicy: "Retain" },
+  };
+}
+
+/** The backup of one survivor; undefined unless a recovery is asked for. It stays until a person deletes it. */
+export function survivorBackup(cluster: EtcdCluster, ordinal: number): RequestedBackup | undefined {
+  const { name, namespace, uid } = cluster.metadata;
+  const { recovery } = cluster.spec;
+  const id = recoveryId(cluster);
+  if (!recovery || id === undefined) return undefined;
+  const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
+  const member = podName(name, ordinal);
+  return {
+    ...requested(survivorBackupName(name, id, ordinal), namespace, { labels }),
+    spec: { clusterRef: { name }, member, storeRef: recovery.storeRef, deletionPolicy: "Retain" },
   };
 }
 

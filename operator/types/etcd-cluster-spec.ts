@@ -78,6 +78,29 @@ const BOOTSTRAP = {
   },
 } as const satisfies Schema;
 
+const RECOVERY = {
+  type: "object",
+  description:
+    "Rebuild a cluster that has lost its quorum for good from one member. Writes that this member lacks are lost. The condition RecoveryPossible says what to write.",
+  required: ["member", "quorumLostAt", "storeRef"],
+  properties: {
+    member: { type: "string", description: "The pod whose data the cluster keeps.", minLength: 1, maxLength: 63 },
+    quorumLostAt: {
+      type: "string",
+      format: "date-time",
+      description:
+        "A copy of status.quorumLostAt. It ties the request to this outage, so one that is left in a manifest does nothing in the next.",
+    },
+    storeRef: referenceTo("The EtcdBackupStore that gets a snapshot of every survivor before anything is stopped."),
+    attempt: {
+      type: "integer",
+      format: "int32",
+      description: "Raise it to start over with new snapshots.",
+      default: 1,
+    },
+  },
+} as const satisfies Schema;
+
 const QUOTA_FITS: Rule = {
   rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))",
   message:
@@ -154,6 +177,7 @@ export const ETCD_CLUSTER_SPEC = {
   properties: {
     ...ETCD_CLUSTER_TEMPLATE.properties,
     bootstrap: BOOTSTRAP,
+    recovery: RECOVERY,
     paused: {
       type: "boolean",
       description: "Whether the operator leaves the cluster alone. The status is still kept up to date.",

@@ -29,7 +29,8 @@ const RESTORING = {
   description: "The restore in place that is under way. It is written down before the pods stop.",
   required: ["restoreUID", "storeRef", "key", "startedAt"],
   properties: {
-    restoreUID: text("UID of the EtcdRestore."),
+    restoreUID: text("UID of the EtcdRestore; for a recovery, a name that is used only once."),
+    recoveryID: text("Digest of the spec.recovery that asked for it, if one did."),
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
     key: text("Its key in the store."),
     sha256: text("Checksum of its bytes."),
@@ -62,6 +63,8 @@ const MEMBER = {
     version: text("Release of Kvorum that it runs."),
     dbSizeBytes: counter("Size of its data."),
     dbSizeInUseBytes: counter("Size of its data without what a defragmentation would free."),
+    revision: counter("Its revision. Without a quorum, the last one that was recorded stays."),
+    lastContactTime: time("When it was found to have lost contact with the quorum. Missing while it is healthy."),
     raftTerm: counter("Its raft term."),
     raftIndex: counter("The last entry of its log that is committed."),
     message: text("What is the matter with it, or what it waits for."),
@@ -90,6 +93,7 @@ export const ETCD_CLUSTER_STATUS = {
     clusterID: text("Id of the cluster, in hex. It changes only with a restore in place."),
     life: text("What the members' volumes belong to, after a restore in place; before it, the UID of this object."),
     restoring: RESTORING,
+    quorumLostAt: time("When the quorum was found to be lost. Missing while the cluster serves."),
     seed: {
       type: "object",
       description:

@@ -42,6 +42,8 @@ export const EVENT_REASONS = {
   LoginRequired: { type: "Warning", meaning: "authentication was turned on, and the operator has no login" },
   AuthenticationEnabled: { type: "Normal", meaning: "authentication was turned on, as spec.auth says" },
   AuthenticationDisabled: { type: "Normal", meaning: "authentication was turned off, as spec.auth says" },
+  Recovering: { type: "Warning", meaning: "the cluster is rebuilt from the member that spec.recovery names" },
+  RecoveryBlocked: { type: "Warning", meaning: "what spec.recovery asks for cannot be done; nothing was stopped" },
   QuorumRestored: { type: "Normal", meaning: "a majority of the voters is healthy again" },
   MemberUnhealthy: { type: "Warning", meaning: "a member does not answer, or answers with errors" },
   DiskLost: { type: "Warning", meaning: "a member came back without its data" },

@@ -15,6 +15,7 @@ export interface RunningMember {
   readonly etcdVersion: string;
   readonly dbSize: number;
   readonly dbSizeInUse: number;
+  readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
   /** Alarms and the lack of a leader, in the member's words; why the health check failed comes last. */

@@ -25,7 +25,7 @@ export const loseTheQuorum: Scenario = {
       return condition(object.status?.conditions, "RecoveryPossible")?.status === "True";
     });
     const message = condition(status?.conditions, "RecoveryPossible")?.message ?? "";
-    test.check(message.includes("with spec.member x-2"), `the status names the survivor: ${message}`);
+    test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
 
     const spec = { clusterRef: { name: "x" }, storeRef: { name: "s3" }, member: "x-2" };
     await test.applyKvorum("EtcdBackup", "survivor", spec);

@@ -1,5 +1,6 @@
 import type { ReplacingStep } from "../../../operator/controllers/change-life.ts";
 import { lifeOf } from "./raft-model.ts";
+import { RECOVERED_LIFE } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import { type OtherLife, type World, slotAt } from "./world.ts";
 
@@ -7,7 +8,7 @@ import { type OtherLife, type World, slotAt } from "./world.ts";
 export function changeLife(world: World, { kind }: ReplacingStep, cached: World): void {
   switch (kind) {
     case "BeginReplacement":
-      return begin(world, cached.restore?.life ?? 0);
+      return begin(world, cached.restore?.life ?? RECOVERED_LIFE);
     case "AbandonReplacement":
       return giveBack(world);
     case "EndReplacement":

@@ -1,4 +1,5 @@
 import { inLife, isAlive, isJoint, isQuorate, isServing, leaveJoint, lifeOf, changeMembers } from "./raft-model.ts";
+import { recoveryHappening } from "./recovery-model.ts";
 import {
   TEMPLATES,
   type ModelMember,
@@ -22,7 +23,7 @@ export interface Happening {
  * nodes that are down for a while, which is a fault, and by the operator, which acts before or after any of this.
  */
 export function nextHappening(world: World): Happening | undefined {
-  return raftHappening(world) ?? slotHappening(world) ?? jobHappening(world);
+  return raftHappening(world) ?? slotHappening(world) ?? jobHappening(world) ?? recoveryHappening(world);
 }
 
 /** What a Job makes lies beside what is on the disk, and touches none of it. */

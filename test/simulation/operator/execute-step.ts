@@ -1,9 +1,12 @@
 import type { Decision } from "../../../operator/plan/decision.ts";
 import { refusalKey } from "../../../operator/plan/held-back.ts";
+import { serves } from "../../../operator/plan/quorum.ts";
 import type { ApplyObject, Step } from "../../../operator/plan/step.ts";
 import { changeLife, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
+import { observeWorld } from "./observe-world.ts";
 import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";
+import { setBackup, voidRecovery } from "./recovery-model.ts";
 import { judgeAct, judgeFounding, judgeJoining } from "./safety.ts";
 import { type Disk, type ModelPod, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
@@ -26,8 +29,10 @@ type Effect = (world: World) => boolean;
 export function executeStep(world: World, { step, operation }: Decision, cached: World = world): Execution {
   const isRefused = cached !== world && isConflict(cached, world);
   const effects: Effect[] = [];
-  if (JSON.stringify(world.latched.operation) !== JSON.stringify(operation)) {
+  const isOutageOver = world.recovery?.isCurrent === true && serves(observeWorld(world, "Tell", cached));
+  if (isOutageOver || JSON.stringify(world.latched.operation) !== JSON.stringify(operation)) {
     effects.push((next) => {
+      if (isOutageOver) voidRecovery(next);
       next.latched.operation = operation;
       return !isRefused;
     });
@@ -53,7 +58,18 @@ export function executeStep(world: World, { step, operation }: Decision, cached:
   };
 }
 
-const REFUSABLE: readonly Step["kind"][] = ["ApplyObject", "ScaleStatefulSet", "DeletePod", "DeleteClaim"];
+const REFUSABLE: readonly Step["kind"][] = [
+  "ApplyObject",
+  "ScaleStatefulSet",
+  "DeletePod",
+  "DeleteClaim",
+  "BackUpSurvivor",
+  "CreateSeedClaim",
+  "CreateRestoreJob",
+  "MarkFilled",
+  "DeleteRestoreJob",
+  "TakeClaim",
+];
 
 function refusedNow(world: World, operation: Decision["operation"], step: Step): World | undefined {
   if (!REFUSABLE.includes(step.kind)) return undefined;
@@ -112,6 +128,8 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
           return true;
         },
       ];
+    case "BackUpSurvivor":
+      return [(world) => backUp(world, step.ordinal)];
     case "GrantAdopt":
       return [(world) => adopt(world, step.podUid)];
     case "TakeClaim":
@@ -164,6 +182,11 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
         `the model neither begins nor deletes clusters, nor asks who calls, but was told to do ${step.kind}`,
       );
   }
+}
+
+function backUp(world: World, ordinal: number): boolean {
+  if (world.recovery?.backups[ordinal] === "None") setBackup(world, ordinal, "Pending");
+  return true;
 }
 
 function applyObject(world: World, { object }: ApplyObject, life: number): boolean {
@@ -246,6 +269,7 @@ function judged(world: World, step: Step, act: () => boolean): boolean {
 
 /** Whether what the operator read of the EtcdCluster is out of date, so that its writes are refused. */
 export function isConflict(cached: World, world: World): boolean {
+  if (cached.recovery?.isCurrent !== world.recovery?.isCurrent) return true;
   return cached.wanted !== world.wanted || JSON.stringify(cached.latched) !== JSON.stringify(world.latched);
 }
 

@@ -15,6 +15,7 @@ does not get to what is wanted once the faults are over. Without options: the lo
   --kinds A,B     only these faults: ${ALL_FAULTS.join(", ")}
   --restored      the cluster is to get other data by a restore in place, of which more may go wrong
   --adopted       the cluster begins with the volumes that a deleted one has left
+  --recovered     the cluster has lost its quorum, and spec.recovery names a survivor
   --courses N     N random courses of events instead of all, for what is too large
   --seed N        which; 1 if left out
   --help          this text
@@ -37,6 +38,7 @@ const { values } = parseArgs({
     kinds: { type: "string" },
     restored: { type: "boolean", default: false },
     adopted: { type: "boolean", default: false },
+    recovered: { type: "boolean", default: false },
     courses: { type: "string" },
     seed: { type: "string", default: "1" },
     help: { type: "boolean", default: false },
@@ -61,7 +63,14 @@ function runAll(): number {
   for (const [members, faults] of sizes) {
     for (const removed of ways) {
       try {
-        const run = { members, faults, removed, restored: values.restored, adopted: values.adopted };
+        const run = {
+          members,
+          faults,
+          removed,
+          restored: values.restored,
+          adopted: values.adopted,
+          recovered: values.recovered,
+        };
         runAndReport(run, kinds, courses);
       } catch (error) {
         if (!(error instanceof Violation)) throw error;

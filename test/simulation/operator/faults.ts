@@ -1,5 +1,6 @@
 import type { Happening } from "./environment.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
+import { recoveryFaults } from "./recovery-model.ts";
 import { LONG_AGO_MS, type ModelPod, TEMPLATES, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
 /** What may go wrong, or change its mind. */
@@ -34,6 +35,8 @@ export type FaultKind =
   | "restore asked"
   /** Its EtcdRestore fails, or somebody deletes it. */
   | "restore given up"
+  /** A recovery is withdrawn, or one of its backups fails. */
+  | "recovery upset"
   /** The Job that fetches the backup fails. */
   | "job failed";
 
@@ -69,6 +72,8 @@ export function faultsOf(world: World, options: FaultOptions): readonly Happenin
       case "restore given up":
       case "job failed":
         return restoreFault(world, kind);
+      case "recovery upset":
+        return recoveryFaults(world);
       case "time":
         return hasYoung(world) ? [happen(world, "10 minutes go by", passTime)] : [];
       case "election":
@@ -115,9 +120,12 @@ export function endFaults(world: World): World {
 }
 
 /** A restore in place cannot be without the template: it says whose data a pod is for. */
-function isNeedless({ restore, latched, appliedLife }: World, refusal: string): boolean {
+function isNeedless({ restore, recovery, latched, appliedLife }: World, refusal: string): boolean {
   const isChangingLife =
-    latched.restoring !== undefined || restore?.isGivenUp === false || appliedLife !== latched.life;
+    latched.restoring !== undefined ||
+    restore?.isGivenUp === false ||
+    recovery?.isCurrent === true ||
+    appliedLife !== latched.life;
   return refusal.startsWith("ApplyObject") && !(isChangingLife && refusal.includes("StatefulSet"));
 }
 

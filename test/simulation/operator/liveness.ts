@@ -5,6 +5,7 @@ import { executeStep } from "./execute-step.ts";
 import { endFaults, passTime } from "./faults.ts";
 import { type RemovedMembers, observeWorld } from "./observe-world.ts";
 import { hasDisk, isAlive, isJoint, majorityOf } from "./raft-model.ts";
+import { isRecoveryDue } from "./recovery-model.ts";
 import { judgeDecision } from "./safety.ts";
 import { Violation } from "./violation.ts";
 import { type ModelMember, type World, copyWorld } from "./world.ts";
@@ -73,6 +74,7 @@ function lost(how: string, trace: readonly string[]): Violation {
 function isAtEnd(world: World, { step, reason }: Decision): boolean {
   if (world.wanted === 0 && step.kind === "None") return isAsleep(world);
   if (isRestoreDue(world) && !needsPerson(world)) return false;
+  if (isRecoveryDue(world)) return false;
   if (isHopeless(world) || needsPerson(world)) return step.kind === "Wait" && HOPELESS.includes(reason);
   return step.kind === "None" && isAsWanted(world);
 }
@@ -80,6 +82,7 @@ function isAtEnd(world: World, { step, reason }: Decision): boolean {
 const HOPELESS: readonly string[] = [
   "QuorumLost",
   "Resuming",
+  "RecoveryBlocked",
   "BootstrapInterrupted",
   "AdoptionBlocked",
   "Bootstrapping",

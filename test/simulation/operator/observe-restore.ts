@@ -8,11 +8,11 @@ export function observedFilling({ latched, job }: World): Filling | undefined {
 }
 
 /** Whether a restore in place is asked for, or under way. */
-export function observedReplacement({ latched, restore }: World): Replacement | undefined {
+export function observedReplacement({ latched, restore, recovery }: World): Replacement | undefined {
   const isAsked = restore?.isGivenUp === false && restore.life !== latched.life;
   if (!latched.restoring) return isAsked ? { isAsked } : undefined;
   // A later one is asked for only when this one is given up.
-  const isGivenUp = restore?.isGivenUp !== false || restore.life !== latched.life;
+  const isGivenUp = recovery ? !recovery.isCurrent : restore?.isGivenUp !== false || restore.life !== latched.life;
   return { isAsked, begun: { isGivenUp, hasWayBack: latched.restoring.formerLife !== undefined } };
 }
 

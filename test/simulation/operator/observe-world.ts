@@ -1,6 +1,7 @@
 import type { Observation, Pod, Process } from "../../../operator/plan/observation.ts";
 import { observedFilling, observedReplacement } from "./observe-restore.ts";
 import { inLife, isAlive, isPrepared, isServing } from "./raft-model.ts";
+import { observedRecovery } from "./recovery-model.ts";
 import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, type World } from "./world.ts";
 
 /** How the model's members behave once they are removed. */
@@ -31,6 +32,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
     latched: {
       ...(clusterId && { clusterId: clusterIdOf(life) }),
       ...(seed && { seed }),
+      ...(cached.recovery && { voters: cached.members.filter(({ isLearner }) => !isLearner).length }),
       ...(operation && { operation }),
     },
     statefulSet:
@@ -64,6 +66,7 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
     })),
     ...(filling && { filling }),
     ...(replacement && { replacement }),
+    ...(cached.recovery && { recovery: observedRecovery(cached.recovery) }),
     objects: objectsOf(cached),
     refusals: world.heldBack.map((key) => ({
       key,
@@ -170,6 +173,7 @@ function memberProcess(world: World, { memberId, life }: OwnedDisk, removed: Rem
     etcdVersion: "3.6.0",
     dbSize: 0,
     dbSizeInUse: 0,
+    revision: 1,
     raftTerm: 1,
     raftIndex: 1,
     errors: [],

@@ -47,3 +47,7 @@ test.each(ADOPTIONS)(
     expect(runAndReport({ ...run, adopted: true }).states).toBeGreaterThan(statesMin);
   },
 );
+
+test("three members are rebuilt from one, with one fault, whenever the others return", () => {
+  expect(runAndReport({ members: 3, faults: 1, removed: "Tell", recovered: true }).states).toBeGreaterThan(10_000);
+});

@@ -1,17 +1,33 @@
 import { expect, test } from "vitest";
-import { explore } from "./explorer.ts";
+import { type Exploration, explore } from "./explorer.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
+import { RECOVERY_BUGS } from "./recovery-bugs.ts";
 import { explorationOf } from "./runs.ts";
 import { healthyWorld } from "./world.ts";
 
-test.each(PLANTED_BUGS)("a planner that $name is found out", ({ plan, violation, ...run }) => {
-  const { members } = run;
-  const exploration = explorationOf({ ...run, removed: "Tell" });
-  const two = healthyWorld(members, members, 0);
-  two.wanted = members - 2;
-  const starts = members > 7 ? [two] : exploration.starts;
-  expect(() => explore({ ...exploration, starts, plan })).toThrow(violation);
-});
+const BUGS = [...PLANTED_BUGS, ...RECOVERY_BUGS];
+
+test.each(BUGS)(
+  "a planner that $name is found out within $statesMax states",
+  ({ plan, violation, statesMax, ...run }) => {
+    const { members } = run;
+    const exploration = explorationOf({ ...run, removed: "Tell" });
+    const two = healthyWorld(members, members, 0);
+    two.wanted = members - 2;
+    const starts = members > 7 ? [two] : exploration.starts;
+    const finding = findingOf({ ...exploration, starts, plan });
+    expect(finding).toMatch(violation);
+    expect(Number(/found after (\d+) states/.exec(finding)?.[1])).toBeLessThanOrEqual(statesMax);
+  },
+);
+
+function findingOf(exploration: Exploration): string {
+  try {
+    return `nothing in ${explore(exploration).states} states`;
+  } catch (error) {
+    return String(error);
+  }
+}
 
 test("eleven members shrink to nine as they should", () => {
   const start = healthyWorld(11, 11, 10);

@@ -16,6 +16,10 @@ export interface PlantedBug {
   readonly restored?: boolean;
   /** Whether it takes volumes that a deleted cluster has left. */
   readonly adopted?: boolean;
+  /** Whether it takes a recovery from a survivor. */
+  readonly recovered?: boolean;
+  /** The explorer finds it within so many states. */
+  readonly statesMax: number;
 }
 
 /** Bugs of operators that we have read, and of drafts of this one. */
@@ -26,6 +30,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /RemoveMember 9 before 10/,
     members: 11,
     faults: 0,
+    statesMax: 10,
   },
   {
     name: "removes the leader without a transfer",
@@ -46,6 +51,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /RemoveMember 2, which leads/,
     members: 3,
     faults: 0,
+    statesMax: 10,
   },
   {
     name: "overlooks the learner in flight",
@@ -56,6 +62,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /AddLearner while another change is in flight/,
     members: 2,
     faults: 0,
+    statesMax: 10,
   },
   {
     name: "takes a voter that does not answer for one that lost its disk",
@@ -63,6 +70,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /StartReplace of \d, whose disk is intact/,
     members: 3,
     faults: 1,
+    statesMax: 500,
   },
   {
     name: "restarts the next pod before the last one is well",
@@ -70,6 +78,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /DeletePod \d before \d is well/,
     members: 3,
     faults: 1,
+    statesMax: 1000,
   },
   {
     name: "founds the cluster again when the first pod comes up empty",
@@ -80,6 +89,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /a second cluster is founded/,
     members: 1,
     faults: 1,
+    statesMax: 100,
   },
   {
     name: "forgets to which pod it gave leave to join",
@@ -92,6 +102,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /an empty disk gets the id of a member that has run/,
     members: 2,
     faults: 1,
+    statesMax: 5000,
   },
   {
     name: "leaves the claims of removed members behind",
@@ -102,6 +113,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /gets stuck/,
     members: 2,
     faults: 0,
+    statesMax: 10,
   },
   {
     name: "deletes pods that do not answer while the quorum is lost",
@@ -115,6 +127,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /DeletePod while the quorum is lost/,
     members: 2,
     faults: 1,
+    statesMax: 200,
   },
   {
     name: "does nothing more while a write is refused",
@@ -126,6 +139,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /gets stuck/,
     members: 2,
     faults: 2,
+    statesMax: 10_000,
   },
   {
     name: "says that all is as wanted before it is",
@@ -136,6 +150,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /the status says AsWanted of a cluster that is not/,
     members: 1,
     faults: 1,
+    statesMax: 200,
   },
   {
     name: "writes again and again what is refused",
@@ -147,6 +162,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /gets stuck/,
     members: 1,
     faults: 2,
+    statesMax: 2000,
   },
   {
     name: "acts before it has written down on what",
@@ -157,6 +173,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /was not written down/,
     members: 1,
     faults: 0,
+    statesMax: 10,
   },
   {
     name: "does not ask whose data a pod was made for",
@@ -167,6 +184,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /the id of a former cluster is taken for that of the restored one/,
     members: 3,
     faults: 0,
+    statesMax: 10,
     restored: true,
   },
   {
@@ -182,6 +200,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /DeleteClaim 2, which holds former data, before the restored ones serve/,
     members: 3,
     faults: 0,
+    statesMax: 10,
     restored: true,
   },
   {
@@ -195,6 +214,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /data are given back, and there are none/,
     members: 1,
     faults: 3,
+    statesMax: 200_000,
     restored: true,
   },
   {
@@ -206,6 +226,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /gets stuck/,
     members: 1,
     faults: 2,
+    statesMax: 1000,
     restored: true,
   },
   {
@@ -219,6 +240,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /a volume without the backup is said to be filled/,
     members: 1,
     faults: 3,
+    statesMax: 200_000,
     restored: true,
   },
   {
@@ -233,6 +255,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     violation: /a cluster is founded that was to go on with what there is/,
     members: 3,
     faults: 1,
+    statesMax: 50,
     adopted: true,
   },
 ];

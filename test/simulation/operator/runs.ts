@@ -2,6 +2,7 @@ import { plan } from "../../../operator/plan/plan.ts";
 import { type Courses, type Exploration, type Figures, explore, wander } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
 import type { RemovedMembers } from "./observe-world.ts";
+import { strandedWorlds } from "./recovery-model.ts";
 import { type World, emptyWorld, healthyWorld, leftWorld } from "./world.ts";
 
 /** Everything that can go wrong. */
@@ -34,6 +35,8 @@ export interface Run {
   readonly restored?: boolean;
   /** Whether it begins with the disks that a deleted EtcdCluster has left. */
   readonly adopted?: boolean;
+  /** Whether it has lost its quorum, and somebody has named a survivor. */
+  readonly recovered?: boolean;
 }
 
 /** From before its first step, from when it is complete, and from a size that is no longer wanted. */
@@ -45,11 +48,20 @@ export function startsOf(members: number): readonly World[] {
 
 /** The exploration of such a cluster under the plan. */
 export function explorationOf(
-  { members, faults, removed, restored = false, adopted = false }: Run,
+  { members, faults, removed, restored = false, adopted = false, recovered = false }: Run,
   kinds = ALL_FAULTS,
 ): Exploration {
   const sizes = Array.from({ length: members + 1 }, (_, size) => size);
   if (adopted) return { starts: [leftWorld(members)], faults, plan, removed, sizes, kinds };
+  if (recovered)
+    return {
+      starts: strandedWorlds(members),
+      faults,
+      plan,
+      removed,
+      sizes,
+      kinds: [...kinds, "recovery upset", "job failed"],
+    };
   if (!restored) return { starts: startsOf(members), faults, plan, removed, sizes, kinds };
   const start = healthyWorld(members, members, members - 1);
   start.restore = { life: 1, isGivenUp: false };
@@ -63,7 +75,13 @@ export function runAndReport(run: Run, kinds = ALL_FAULTS, courses?: Courses): F
   const figures = courses ? wander(exploration, courses) : explore(exploration);
   const { states, transitions, depth, perFaults } = figures;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-  const restored = run.restored ? ", restored in place" : run.adopted ? ", adopted" : "";
+  const restored = run.restored
+    ? ", restored in place"
+    : run.adopted
+      ? ", adopted"
+      : run.recovered
+        ? ", recovered"
+        : "";
   const about = `${run.members} members, ${run.faults} faults, removed members ${run.removed.toLowerCase()}${restored}`;
   const ways = courses ? `, ${courses.count} random courses from seed ${courses.seed}` : "";
   process.stdout.write(

@@ -3,6 +3,7 @@ import type { Step } from "../../../operator/plan/step.ts";
 import { judgeFormerData, judgeLives } from "./judge-lives.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, lifeOf } from "./raft-model.ts";
+import { judgeRecovery } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import type { ModelMember, Slot, World } from "./world.ts";
 
@@ -19,11 +20,14 @@ const ADOPTING: readonly Step["kind"][] = ["GrantAdopt", "TakeClaim"];
 /** What every decision keeps to, judged by how the world truly is. `isFresh`: the operator saw it so. */
 export function judgeDecision(world: World, { step, reason, message, operation }: Decision, isFresh: boolean): void {
   mustHold(reason.length > 0 && message.length > 10, `${step.kind} without a reason in words`);
-  const isHarmless = ["None", "Wait", "ScaleStatefulSet", "ApplyObject", ...ADOPTING].includes(step.kind);
+  const isHarmless = ["None", "Wait", "ScaleStatefulSet", "ApplyObject", "BackUpSurvivor", ...ADOPTING].includes(
+    step.kind,
+  );
   mustHold(isHarmless || operation?.phase === step.kind, `${step.kind} was not written down as what is in flight`);
   if (step.kind === "GrantSeed") judgeSecondSeed(world);
   if (isFresh) judgeWithoutQuorum(world, step);
   if (isFresh) judgeOneChange(world, step);
+  if (isFresh) judgeNewLife(world, step);
   if (isFresh && step.kind === "RemoveMember") judgeRemoval(world, step.memberId);
   if (isFresh && step.kind === "ScaleStatefulSet") judgeSize(world, step.replicas);
   if (step.kind === "DeletePod") judgeRestart(world, step.uid);
@@ -56,6 +60,16 @@ function judgeSize(world: World, size: number): void {
   mustHold(wanted === 0 || !isCut, `ScaleStatefulSet ${size} cuts off a member`);
 }
 
+/** Other data take the place of the former ones only when asked for, and once no pod can run with those. */
+function judgeNewLife(world: World, step: Step): void {
+  if (step.kind === "BeginReplacement" && step.survivor !== undefined) judgeRecovery(world, step.survivor);
+  if (step.kind !== "GrantSeed") return;
+  const { slots, latched, recovery } = world;
+  const former = slots.findIndex(({ pod }) => pod !== undefined && pod.life !== latched.life);
+  mustHold(former < 0, `a new life is founded while pod ${former} of the former one may run`);
+  mustHold(recovery?.isCurrent !== false || latched.seed !== undefined, "a void recovery is carried out");
+}
+
 /** Leave that was taken and never used may be given again. */
 function judgeSecondSeed({ members, latched, slots, isAdopting }: World): void {
   mustHold(!isAdopting, "a cluster is founded that was to go on with what there is");
@@ -70,7 +84,9 @@ function judgeWithoutQuorum(world: World, step: Step): void {
   const isUp = step.kind === "ScaleStatefulSet" && step.replicas > (world.replicas ?? 0);
   const isOurs = step.kind === "DeletePod" && isOfRollout(world, step.uid);
   mustHold(
-    isUp || isOurs || ["None", "Wait", "ApplyObject", "BeginReplacement", ...ADOPTING].includes(step.kind),
+    isUp ||
+      isOurs ||
+      ["None", "Wait", "ApplyObject", "BackUpSurvivor", "BeginReplacement", ...ADOPTING].includes(step.kind),
     `${step.kind} while the quorum is lost`,
   );
 }

@@ -100,6 +100,7 @@ export function tell({ step, reason }: Decision): string {
     case "StartReplace":
     case "FinishReplace":
     case "TakeClaim":
+    case "BackUpSurvivor":
     case "DeleteClaim":
       return `${step.kind} ${step.ordinal}`;
     case "ApplyObject":

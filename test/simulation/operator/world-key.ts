@@ -15,7 +15,9 @@ export function worldKey(world: World): string {
   if (world.refused.length + world.heldBack.length > 0) key += `${world.refused.join()};${world.heldBack.join()}|`;
   for (const member of members) key += memberKey(member, leader);
   for (const slot of slots) key += slotKey(world, slot);
-  if (world.restore || world.isAdopting) key += lifeKey(world);
+  const { recovery } = world;
+  if (recovery) key += `|${recovery.isCurrent ? recovery.ordinal : "x"}${recovery.backups.join()}`;
+  if (world.restore || recovery || world.isAdopting) key += lifeKey(world);
   key += clusterId ? "|c" : "|";
   if (seed) key += (seed.started ? "S" : "s") + podRef(world, seed.podUid);
   if (operation) key += operationKey(world, operation);

@@ -37,6 +37,8 @@ export interface World {
   appliedLife: number;
   /** The newest restore in place that anybody has asked for, by the life that it begins. */
   restore: ModelRestore | undefined;
+  /** `spec.recovery`, if it was ever written. */
+  recovery: ModelRecovery | undefined;
   /** Whether it is to go on with the disks of life 0, which a deleted EtcdCluster has left. */
   isAdopting: boolean;
   /** What fills the first volume. */
@@ -57,6 +59,15 @@ export interface OtherLife {
 export interface ModelJob {
   readonly life: number;
   readonly state: "Running" | "Done" | "Failed" | "FailedLongAgo";
+}
+
+/** A request to rebuild the cluster from one member. It begins life 1. */
+export interface ModelRecovery {
+  readonly ordinal: number;
+  /** False once it is withdrawn, or the operator has seen the cluster serve. */
+  readonly isCurrent: boolean;
+  /** By ordinal. Stale: verified, and the member has taken writes since. */
+  readonly backups: readonly ("None" | "Pending" | "Verified" | "Stale" | "Failed")[];
 }
 
 export interface ModelRestore {
@@ -158,6 +169,7 @@ export function emptyWorld(capacity: number, wanted: number): World {
     others: [],
     appliedLife: 0,
     restore: undefined,
+    recovery: undefined,
     isAdopting: false,
     job: undefined,
     latched: { life: 0, restoring: undefined, clusterId: false, seed: undefined, operation: undefined },

@@ -52,10 +52,15 @@ export function differences(wanted: readonly string[], is: readonly string[]): r
   ];
 }
 
+/** It goes first: the short id of a member may occur in it. */
+function withoutDigest(text: string): string {
+  return text.replaceAll(/-recovery-[0-9a-f]{8}-/g, "-recovery-<id>-");
+}
+
 function withoutChance(line: string, names: ReadonlyMap<string, string>): string {
-  let text = line;
+  let text = withoutDigest(line);
   // Twice: a name may have the UID of another object in it.
-  for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, name);
+  for (const [id, name] of [...names, ...names]) text = text.replaceAll(id, withoutDigest(name));
   return (
     text
       .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "<time>")

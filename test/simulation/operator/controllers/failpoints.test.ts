@@ -11,6 +11,7 @@ for (const situation of SITUATIONS) {
     const whole = await course(situation);
     for (const moment of whole.moments) passed.add(moment.split(" ")[0] ?? "");
     expect(await killedAtEach(situation, whole)).toEqual([]);
+    process.stdout.write(`${situation.name}: killed at ${whole.moments.length} moments\n`);
   });
 }
 

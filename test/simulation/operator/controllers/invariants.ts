@@ -10,7 +10,7 @@ import { NAMESPACE } from "./stored-objects.ts";
  * Whether at most one change is in flight in each cluster: at most one place where somebody joins, or where a voter does
  * not take part. A cluster that is put to sleep, wakes up, is deleted or adopted has all its pods stopped at once.
  */
-export function watchOverChanges({ objects, members, disturb }: Simulation): void {
+export function watchOverChanges({ objects, members, disturb, lostLife }: Simulation): void {
   for (const object of objects.list("clusters")) {
     const cluster = object as unknown as EtcdCluster;
     const { metadata, spec, status } = cluster;
@@ -23,7 +23,7 @@ export function watchOverChanges({ objects, members, disturb }: Simulation): voi
       // What was left comes up as it comes.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
-    if (!raft || isAllAtOnce) continue;
+    if (!raft || isAllAtOnce || lifeOf(cluster) === lostLife) continue;
     const alive = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
     const changing = raft.members.filter(({ id, isLearner }) => isLearner || !alive.has(id));
     const places = new Set(

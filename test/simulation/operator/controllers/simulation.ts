@@ -46,6 +46,8 @@ export class Simulation {
   pace = 1;
   /** What somebody else does before every turn: then he, too, takes members away, and the operator need not wait for him. */
   disturb: (() => void) | undefined;
+  /** The life whose quorum the test itself has taken. */
+  lostLife: string | undefined;
   readonly #honesty = new HonestStatus();
   readonly #killAt: Moment | undefined;
   #operator!: SimulatedOperator;

@@ -3,6 +3,7 @@ import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-clust
 import type { EtcdRestore } from "../../../../operator/types/etcd-restore.ts";
 import type { EtcdUser } from "../../../../operator/types/etcd-user.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { lifeOf } from "../../../../operator/types/cluster-life.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -28,7 +29,7 @@ const SPEC = { replicas: 3, storage: { size: "1Gi" }, ...PLAIN } as const;
 const HOUR_MS = 3_600_000;
 
 /** Whether a cluster of that size is as its spec says. */
-function isWell(simulation: Simulation, name = "x"): boolean {
+export function isWell(simulation: Simulation, name = "x"): boolean {
   const { metadata, spec, status } = simulation.cluster(name);
   if (!status || status.observedGeneration !== metadata.generation || status.operation) return false;
   const isWhole = status.voters === spec.replicas && status.readyReplicas === spec.replicas;
@@ -48,6 +49,25 @@ async function clusterWithBackup(simulation: Simulation): Promise<void> {
   await healthyCluster(simulation);
   simulation.objects.create("backups", etcdBackup());
   await simulation.untilAtRest("it is verified", () => phaseOf(simulation, "backups", "b") === "Verified");
+}
+
+/** The first two members lose their disks. */
+export async function loseQuorum(simulation: Simulation): Promise<void> {
+  simulation.lostLife = lifeOf(simulation.cluster());
+  for (const pod of ["x-0", "x-1"]) {
+    simulation.objects.delete("claims", `data-${pod}`);
+    simulation.objects.delete("pods", pod);
+  }
+  await simulation.untilAtRest("the survivor is named", () => {
+    return findCondition(simulation.cluster().status?.conditions, "RecoveryPossible")?.status === "True";
+  });
+}
+
+/** Writes `spec.recovery` for the third member. */
+export function askForRecovery(simulation: Simulation): void {
+  const { quorumLostAt } = simulation.cluster().status ?? {};
+  const recovery = { member: "x-2", quorumLostAt, storeRef: { name: "s" }, attempt: 1 };
+  simulation.objects.patch("clusters", "x", { spec: { recovery } });
 }
 
 function moveLeader({ members }: Simulation, ordinal: number): void {
@@ -190,6 +210,17 @@ export const SITUATIONS: readonly Situation[] = [
       const isBack = (): boolean => phaseOf(simulation, "restores", "r") === "Failed" && isWell(simulation);
       await simulation.untilAtRest("the former data serve", isBack);
       if (simulation.cluster().status?.life !== undefined) throw new Error("the cluster has another life");
+    },
+  },
+  {
+    name: "two disks are lost, and the cluster is rebuilt from a backup of the third",
+    prepare: async (simulation) => {
+      await healthyCluster(simulation);
+      await loseQuorum(simulation);
+    },
+    run: async (simulation) => {
+      askForRecovery(simulation);
+      await simulation.untilAtRest("the cluster is well", () => isWell(simulation));
     },
   },
   {

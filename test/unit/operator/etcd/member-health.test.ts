@@ -6,7 +6,7 @@ import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { fakeEtcd, type FakeAnswers } from "../../../support/fake-etcd.ts";
 
 const status = {
-  header: { clusterId: 0xc1n, memberId: 0xa0n, raftTerm: 3n },
+  header: { clusterId: 0xc1n, memberId: 0xa0n, revision: 41n, raftTerm: 3n },
   version: "3.6.16",
   dbSize: 4096n,
   dbSizeInUse: 2048n,
@@ -55,6 +55,7 @@ test("a healthy leader is shown with all that it says", async () => {
     dbSizeInUse: 2048,
     raftTerm: 3,
     raftIndex: 77,
+    revision: 41,
     errors: [],
   });
 });

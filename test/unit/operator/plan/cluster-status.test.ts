@@ -24,6 +24,7 @@ function running(ordinal: number, more: Partial<Extract<Process, { kind: "Runnin
     dbSize: 4096,
     dbSizeInUse: 2048,
     raftTerm: 2,
+    revision: 7,
     raftIndex: 17,
     errors: [],
     ...more,

@@ -71,6 +71,7 @@ export function running(ordinal: number, different: Partial<RunningMember> = {})
     etcdVersion: "3.6.0",
     dbSize: 4096,
     dbSizeInUse: 4096,
+    revision: 7,
     raftTerm: 2,
     raftIndex: 10,
     errors: [],

@@ -1,0 +1,99 @@
+import type { Observation, Recovery, SurvivorBackup } from "../../../operator/plan/observation.ts";
+import { plan } from "../../../operator/plan/plan.ts";
+import type { PlantedBug } from "./planted-bugs.ts";
+
+/** Bugs that a recovery from a survivor could have. */
+export const RECOVERY_BUGS: readonly PlantedBug[] = [
+  {
+    name: "obeys a request of an earlier outage",
+    plan: misreading(() => ({ isCurrent: true })),
+    violation: /a recovery begins that nobody asks for/,
+    members: 3,
+    faults: 1,
+    statesMax: 2000,
+  },
+  {
+    name: "chooses the survivor by itself",
+    plan: misreading(() => ({ member: "x-1" })),
+    violation: /rebuilt from a member that was not named/,
+    members: 5,
+    faults: 0,
+    statesMax: 10,
+  },
+  {
+    name: "stops the pods before the backup is verified",
+    plan: misreadingBackups({ state: "Verified" }),
+    violation: /the backup of \d is Pending/,
+    members: 3,
+    faults: 0,
+    statesMax: 50,
+  },
+  {
+    name: "restores a backup that the survivor has outgrown",
+    plan: misreadingBackups({ revision: Infinity }),
+    violation: /the backup of \d is Stale/,
+    members: 2,
+    faults: 1,
+    statesMax: 10_000,
+  },
+  {
+    name: "backs up only the named survivor",
+    plan: misreading(({ backups }) => ({
+      backups: backups.flatMap((backup) => [backup, { ...backup, ordinal: backup.ordinal + 1 }]),
+    })),
+    violation: /the backup of 1 is None/,
+    members: 5,
+    faults: 0,
+    statesMax: 10,
+  },
+  {
+    name: "takes a quorum that it cannot reach for lost",
+    plan: (observation: Observation) => {
+      const decision = plan(observation);
+      if (decision.reason !== "QuorumLost") return decision;
+      const pods = observation.pods.map((pod) => ({ ...pod, process: { ...pod.process, healthy: false } }));
+      return plan({ ...observation, pods, members: undefined });
+    },
+    violation: /a cluster that serves is rebuilt/,
+    members: 2,
+    faults: 1,
+    statesMax: 5000,
+  },
+  {
+    name: "takes a pod on a silent node for stopped",
+    plan: (observation: Observation) => {
+      const pods = observation.pods.filter(
+        ({ isFormer, process }) => isFormer !== true || process.kind !== "Unreachable",
+      );
+      return plan({ ...observation, pods });
+    },
+    violation: /a new life is founded while pod \d of the former one may run/,
+    members: 3,
+    faults: 0,
+    statesMax: 1000,
+  },
+  {
+    name: "carries on with a recovery although the quorum has returned",
+    plan: (observation: Observation) => {
+      const { replacement } = observation;
+      if (!replacement?.begun) return plan(observation);
+      return plan({
+        ...observation,
+        replacement: { ...replacement, begun: { ...replacement.begun, isGivenUp: false } },
+      });
+    },
+    violation: /a void recovery is carried out/,
+    members: 3,
+    faults: 0,
+    statesMax: 200,
+  },
+].map((bug) => ({ ...bug, recovered: true }));
+
+function misreading(change: (recovery: Recovery) => Partial<Recovery>): PlantedBug["plan"] {
+  return ({ recovery, ...rest }) =>
+    plan({ ...rest, ...(recovery && { recovery: { ...recovery, ...change(recovery) } }) });
+}
+
+function misreadingBackups(change: Partial<SurvivorBackup>): PlantedBug["plan"] {
+  return misreading(({ backups }) => ({ backups: backups.map((backup) => ({ ...backup, ...change })) }));
+}

@@ -1,0 +1,101 @@
+import type { Recovery } from "../../../operator/plan/observation.ts";
+import type { Happening } from "./environment.ts";
+import { isAlive, isServing } from "./raft-model.ts";
+import { mustHold } from "./violation.ts";
+import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
+
+/** The life that a recovery begins. */
+export const RECOVERED_LIFE = 1;
+
+/**
+ * Clusters without a quorum whose owner has named a survivor, the first or the last member. The lost ones have lost their disks,
+ * but for none, one or all of them, which are on silent nodes and may return at any moment.
+ */
+export function strandedWorlds(size: number): readonly World[] {
+  const lost = Math.ceil(size / 2);
+  return [0, size - 1].flatMap((ordinal) =>
+    [0, 1, lost].map((silent) => {
+      const world = healthyWorld(size, size, 0);
+      const slots = ordinal === 0 ? world.slots.slice(-lost) : world.slots.slice(0, lost);
+      for (const [at, slot] of slots.entries())
+        Object.assign(slot, at < silent ? { isDown: true } : { pod: undefined, claim: undefined });
+      world.leader = undefined;
+      world.recovery = { ordinal, isCurrent: true, backups: world.slots.map(() => "None") };
+      return world;
+    }),
+  );
+}
+
+/** Every member is at revision 1, so a stale backup is at 0. */
+export function observedRecovery({ ordinal: named, isCurrent, backups }: ModelRecovery): Recovery {
+  return {
+    member: `x-${named}`,
+    isCurrent,
+    backups: backups.flatMap((state, ordinal) => {
+      if (state === "None") return [];
+      const revision = state === "Stale" ? 0 : 1;
+      return [{ ordinal, name: `b-${ordinal}`, state: state === "Stale" ? "Verified" : state, revision, message: "" }];
+    }),
+  };
+}
+
+/** Notes what has become of a member's backup. */
+export function setBackup(world: World, ordinal: number, state: ModelRecovery["backups"][number]): World {
+  world.recovery &&= { ...world.recovery, backups: world.recovery.backups.with(ordinal, state) };
+  return world;
+}
+
+/** The request counts no more. Its backups are forgotten, which saves states. */
+export function voidRecovery(world: World): World {
+  world.recovery &&= { ...world.recovery, isCurrent: false, backups: world.slots.map(() => "None") };
+  return world;
+}
+
+/** Backups end, and clients write as soon as there is a quorum. */
+export function recoveryHappening(world: World): Happening | undefined {
+  if (!world.recovery || world.latched.life === RECOVERED_LIFE) return undefined;
+  for (const ordinal of runningVoters(world)) {
+    const state = world.recovery.backups[ordinal];
+    if (state === "Pending")
+      return { label: `backup ${ordinal} is verified`, world: setBackup(copyWorld(world), ordinal, "Verified") };
+    if (state === "Verified" && isServing(world))
+      return { label: `${ordinal} takes a write`, world: setBackup(copyWorld(world), ordinal, "Stale") };
+  }
+  return undefined;
+}
+
+/** The request is withdrawn, or one of its backups fails. */
+export function recoveryFaults(world: World): readonly Happening[] {
+  if (world.recovery?.isCurrent !== true) return [];
+  const failures = world.recovery.backups.flatMap((state, ordinal) =>
+    state === "Pending"
+      ? [{ label: `backup ${ordinal} fails`, world: setBackup(copyWorld(world), ordinal, "Failed") }]
+      : [],
+  );
+  return [{ label: "the recovery is withdrawn", world: voidRecovery(copyWorld(world)) }, ...failures];
+}
+
+/** Whether a recovery is asked for and nothing is in its way. */
+export function isRecoveryDue(world: World): boolean {
+  const { recovery, wanted, latched } = world;
+  if (recovery?.isCurrent !== true || wanted === 0 || latched.life === RECOVERED_LIFE) return false;
+  const running = runningVoters(world);
+  const isSpoilt = running.some((ordinal) => ["Failed", "Stale"].includes(recovery.backups[ordinal] ?? ""));
+  return running.includes(recovery.ordinal) && !isSpoilt;
+}
+
+/** What has to hold when a cluster is stopped to be rebuilt from that member. */
+export function judgeRecovery(world: World, survivor: number): void {
+  const { recovery, slots } = world;
+  mustHold(recovery?.isCurrent === true, "a recovery begins that nobody asks for");
+  mustHold(recovery.ordinal === survivor, "the cluster is rebuilt from a member that was not named");
+  mustHold(!isServing(world), "a cluster that serves is rebuilt");
+  for (const ordinal of [survivor, ...runningVoters(world).filter((each) => slots[each]?.isHidden === false)]) {
+    const state = recovery.backups[ordinal];
+    mustHold(state === "Verified", `the pods are stopped while the backup of ${ordinal} is ${state}`);
+  }
+}
+
+function runningVoters(world: World): readonly number[] {
+  return world.members.filter((member) => !member.isLearner && isAlive(world, member)).map(({ ordinal }) => ordinal);
+}
