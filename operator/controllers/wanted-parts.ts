@@ -2,12 +2,15 @@ import { secretText } from "../certificates/secret-data.ts";
 import { keyText } from "../kube/object-key.ts";
 import { votersToKeep } from "../plan/disruption.ts";
 import type { OutsideAddress } from "../resources/outside-addresses.ts";
+import { isOfLife } from "../resources/pod-template.ts";
 import { tlsModeOf } from "../resources/tls-mode.ts";
 import type { StatefulSetState } from "../resources/stateful-set.ts";
 import type { TemplateChange } from "../resources/template-change.ts";
 import { wantedObjects, type WantedPart } from "../resources/wanted-objects.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { lifeOf } from "../types/cluster-life.ts";
+import { LABELS } from "../types/names.ts";
 import { certificateData } from "./certificate-secret.ts";
 import type { ClusterObjects, StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
@@ -44,6 +47,9 @@ export function wantedParts(
     // While nobody says who votes, the budget stays as it is.
     minAvailable: minAvailable ?? Number(budget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
     names,
+    selectsLife: pods.every(
+      ({ pod }) => pod.metadata.labels?.[LABELS.life] !== undefined || !isOfLife(pod, lifeOf(cluster)),
+    ),
     isRestricted,
     connection: {
       hasTls: tlsMode === "Required",

@@ -1,4 +1,4 @@
-import { isLifeOf, lifeOf } from "../types/cluster-life.ts";
+import { isLifeOf, lifeLabels, lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS, clusterLabels, memberObjectName, peerHostSuffix, PORTS } from "../types/names.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
@@ -34,7 +34,7 @@ export function podTemplate(cluster: EtcdCluster, platform: Platform, settled: S
   const spec = podSpec(cluster, platform, settled);
   return {
     metadata: {
-      labels: clusterLabels(cluster.metadata.name),
+      labels: { ...clusterLabels(cluster.metadata.name), ...lifeLabels(cluster) },
       annotations: { [ANNOTATIONS.templateHash]: templateHash(spec) },
     },
     spec,

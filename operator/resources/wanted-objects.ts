@@ -30,6 +30,8 @@ export interface ClusterState {
   readonly connection: ConnectionState;
   /** The claims that there are: the StatefulSet makes them, the operator lets them grow. */
   readonly claims: readonly NamedClaim[];
+  /** Whether the client Service may select pods by their life: those of earlier releases lack the label. */
+  readonly selectsLife: boolean;
   /** How many pods have to stay ready when some are evicted. */
   readonly minAvailable: number;
   readonly names: { readonly account: string; readonly budget: string };
@@ -88,7 +90,7 @@ function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly
 /** All that a cluster should have beside its pods, in the order in which it is made. */
 export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: ClusterState): readonly WantedPart[] {
   const account = serviceAccount(cluster, state.names.account);
-  const services = [headlessService(cluster), clientService(cluster)];
+  const services = [headlessService(cluster), clientService(cluster, state.selectsLife)];
   const connection = connectionConfig(cluster, state.connection);
   const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
   const set = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);

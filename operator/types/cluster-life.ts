@@ -1,4 +1,5 @@
 import type { EtcdCluster } from "./etcd-cluster.ts";
+import { LABELS } from "./names.ts";
 
 /**
  * What the members' volumes belong to: the EtcdCluster's UID, until a restore in place begins another life under the same
@@ -11,6 +12,12 @@ export function lifeOf({ metadata, status }: Pick<EtcdCluster, "metadata" | "sta
 /** The life that a restore in place begins. */
 export function lifeAfter(clusterUid: string, restoreUid: string): string {
   return `${clusterUid}.${restoreUid}`;
+}
+
+/** The label that tells the pods of this life from earlier ones. The first life has none. */
+export function lifeLabels({ status }: Pick<EtcdCluster, "status">): Readonly<Record<string, string>> {
+  // Two UIDs are too long for a label.
+  return status?.life === undefined ? {} : { [LABELS.life]: status.life.slice(status.life.indexOf(".") + 1) };
 }
 
 /** Whether a life is one of that EtcdCluster, now or before: another one may have had its name. */

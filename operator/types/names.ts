@@ -11,6 +11,8 @@ export const LABELS = {
   cluster: "kvorum.io/cluster",
   /** On a claim: UID of the EtcdCluster that it was made for; an earlier one of the same name had another. */
   clusterUid: "kvorum.io/cluster-uid",
+  /** On a member's pod after a restore in place or a recovery: which one it was made for. */
+  life: "kvorum.io/life",
   /** On a Secret that a user has made: the EtcdCluster whose authority is in it. Without it no cluster takes it. */
   authorityOf: "kvorum.io/authority-of",
   /** The EtcdBackup that a Job belongs to. */

@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { covers } from "../../../../operator/kube/covers.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
 import { askForRecovery, healthyCluster, isWell, loseQuorum } from "./situations.ts";
 
@@ -44,4 +46,24 @@ test("a recovery that fails can be withdrawn, which gives the survivor back, and
   simulation.nature.jobs.isFetchDamaged = false;
   await recover();
   expect(status().life).not.toBe(life);
+});
+
+function selected(pods: readonly StoredObject[]): readonly string[] {
+  const { selector } = simulation.objects.get("services", "x-client")["spec"] as { readonly selector: object };
+  return pods.filter(({ metadata }) => covers(metadata.labels, selector)).map(({ metadata }) => metadata.name);
+}
+
+test("the client Service selects the pods of the new life and none of the former one", async () => {
+  const former = simulation.objects.list("pods");
+  expect(selected(former)).toHaveLength(3);
+  await recover();
+  expect(selected(former)).toEqual([]);
+  expect(selected(simulation.objects.list("pods"))).toHaveLength(3);
+});
+
+test("a pod that an earlier release made without the label of its life keeps its clients", async () => {
+  await recover();
+  simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
+  await simulation.untilAtRest("it is seen", () => true);
+  expect(selected(simulation.objects.list("pods"))).toHaveLength(3);
 });
