@@ -1,5 +1,4 @@
 import { failpoint } from "../config/failpoint.ts";
-import { isFault } from "../kube/kube-error.ts";
 import { backupKind } from "../kube/kvorum-kinds.ts";
 import { patchStatus } from "../kube/patch-status.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
@@ -20,6 +19,7 @@ import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { isRefusal } from "./refusal-of.ts";
 
 /** What a backup waits for usually changes with an event; this is for what does not. */
 const LOOK_AGAIN_MS = 30_000;
@@ -108,7 +108,7 @@ export class EtcdBackupController {
       await createBackupJob(this.#world, backup, task);
     } catch (error) {
       // A quota, or an admission policy: a person has to know.
-      if (!isFault(error, "Forbidden", "Invalid")) throw error;
+      if (!isRefusal(error)) throw error;
       const refused = { reason: "JobRefused", message: `its Job cannot be made: ${error.message}` };
       await this.#write(backup, pendingStatus(backup, refused, this.#world.clock.unixMs()));
       return { requeueAfterMs: LOOK_AGAIN_MS };

@@ -17,6 +17,7 @@ import { restoredCluster } from "../resources/restored-cluster.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../types/etcd-restore.ts";
 import { EVENT_REASONS, type EventReason } from "../types/event-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { isRefusal } from "./refusal-of.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 
@@ -87,7 +88,7 @@ export class EtcdRestoreController {
     try {
       await createJob();
     } catch (error) {
-      if (!isFault(error, "Forbidden", "Invalid")) throw error;
+      if (!isRefusal(error)) throw error;
       const message = `the Job that looks for the backup is refused: ${error.message}`;
       return this.#execute(restore, { kind: "Wait", phase: "Validating", reason: "JobRefused", message });
     }
@@ -101,7 +102,7 @@ export class EtcdRestoreController {
     try {
       informers.clusters.remember(await client.create(clusterKind, wanted));
     } catch (error) {
-      if (isFault(error, "Invalid", "Forbidden")) return this.#refused(restore, error, error.fault.kind === "Invalid");
+      if (isRefusal(error)) return this.#refused(restore, error, error.fault.kind === "Invalid");
       // Made before a crash, or somebody else's: the next look tells which, by its annotation.
       if (!isFault(error, "AlreadyExists")) throw error;
       const { namespace, name } = wanted.metadata;

@@ -13,6 +13,7 @@ import { seedSnapshot } from "../types/seed-snapshot.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { createJob } from "./create-job.ts";
+import { ForeignObjectError } from "./foreign-object-error.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "./observe-cluster.ts";
 import { restoreJobOf } from "./observe-filling.ts";
@@ -73,7 +74,7 @@ async function createClaim({ client, informers }: ControllerWorld, cluster: Etcd
     if (!isFault(error, "AlreadyExists")) throw error;
     const there = await client.find(claimKind, wanted.metadata);
     if (there?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(there);
-    else throw new StepError(`there is a claim ${wanted.metadata.name} already that is not of this cluster: delete it`);
+    else throw new ForeignObjectError(claimKind.kind, wanted.metadata.name);
   }
 }
 
@@ -87,8 +88,7 @@ async function createRestoreJob(world: ControllerWorld, cluster: EtcdCluster): P
   const wanted = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
   const isOurs = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
-  if (!(await createJob(world, wanted, isOurs)))
-    throw new StepError(`there is a Job ${wanted.metadata.name} already that is not of this cluster: delete it`);
+  if (!(await createJob(world, wanted, isOurs))) throw new ForeignObjectError(jobKind.kind, wanted.metadata.name);
 }
 
 async function markFilled(

@@ -18,13 +18,17 @@ export type RefusalWords = Pick<Refusal, "reason" | "message">;
 export function refusalOf(error: unknown, step: Step): RefusalWords | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };
   if (error instanceof UnfitAuthorityError) return { reason: "ObjectRefused", message: error.message };
-  // A webhook that does not answer is an error of the server, or takes too long. The status was written just before, so it is
-  // not the server that is away.
-  const isRefusal =
-    isFault(error, "Forbidden", "Invalid", "Timeout") || (error instanceof KubeError && (error.status ?? 0) >= 500);
-  if (!isRefusal) return undefined;
+  // The status was written just before, so it is not the server that is away.
+  if (!isRefusal(error)) return undefined;
   const words = error.message.length > WORDS_MAX ? `${error.message.slice(0, WORDS_MAX)}…` : error.message;
   return { reason: "ObjectRefused", message: `the API server refuses to ${words}${adviceOn(step)}` };
+}
+
+/** Whether a write was turned down. A webhook that does not answer shows as an error of the server, or as a time-out. */
+export function isRefusal(error: unknown): error is KubeError {
+  return (
+    isFault(error, "Forbidden", "Invalid", "Timeout") || (error instanceof KubeError && (error.status ?? 0) >= 500)
+  );
 }
 
 function adviceOn(step: Step): string {

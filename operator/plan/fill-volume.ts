@@ -29,6 +29,7 @@ export function fillVolume(observation: Observation): Decision | undefined {
       observation,
       `${pods.map(({ name }) => name).join(", ")} still to stop${fencingAdvice(observation)}`,
     );
+  if (claim?.terminating === true && filling.job.kind !== "Missing") return clearAway(observation, filling);
   if (claim?.terminating === true)
     return pending(observation, `${nameOf(observation)} is being deleted, and made anew`);
   if (!filling.hasStore) {

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { covers } from "../../../../operator/kube/covers.ts";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
@@ -66,4 +67,22 @@ test("a pod that an earlier release made without the label of its life keeps its
   simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
   await simulation.untilAtRest("it is seen", () => true);
   expect(selected(simulation.objects.list("pods"))).toHaveLength(3);
+});
+
+test.each(["EtcdBackup", "Job"])("a webhook that holds up the %s is named, and nothing is stopped", async (held) => {
+  const timeout = new KubeError({ kind: "Timeout" }, "failed calling webhook", { status: 504 });
+  simulation.kube.refuse = ({ verb, kind }) => (verb === "create" && kind === held ? timeout : undefined);
+  askForRecovery(simulation);
+  await simulation.untilAtRest("it is told", () => condition("Ready")?.message.includes(timeout.message) === true);
+  expect(status().restoring).toBeUndefined();
+  simulation.kube.refuse = () => undefined;
+  await recover();
+});
+
+test("somebody else's Job with the name of ours is named, and not touched", async () => {
+  const { uid } = simulation.objects.create("jobs", { metadata: { name: "x-restore", namespace: "ns" } }).metadata;
+  simulation.objects.setStatus("jobs", "x-restore", { conditions: [{ type: "Complete", status: "True" }] });
+  askForRecovery(simulation);
+  await simulation.untilAtRest("it is told", () => condition("Progressing")?.reason === "ForeignObject");
+  expect(simulation.objects.get("jobs", "x-restore").metadata.uid).toBe(uid);
 });

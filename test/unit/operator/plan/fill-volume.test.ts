@@ -42,6 +42,11 @@ describe("a cluster that begins with a backup", () => {
     ["waits for the Job", restoring({ kind: "Running" }, { claims: empty }), "Wait RestoringVolume"],
     ["writes down that the volume is filled", restoring(done, { claims: empty }), "MarkFilled"],
     ["clears the Job away, which would hold the claim", restoring(done, { claims: filled }), "DeleteRestoreJob"],
+    [
+      "ends a Job that holds a deleted claim",
+      restoring({ kind: "Running" }, { claims: [claim(0, { terminating: true })] }),
+      "DeleteRestoreJob",
+    ],
     ["waits until it is gone", restoring({ kind: "Terminating" }, { claims: filled }), "Wait RestoringVolume"],
     ["and has pods only then", restoring(missing, { claims: filled }), "Scale 3"],
     [
