@@ -1,6 +1,9 @@
 # Namespaces whose clusters are looked after. Empty: all of them, with a ClusterRole. Otherwise a Role in each.
 watchNamespaces: []
 
+# Leave the user and group ids of all pods to OpenShift. helm install detects it; helm template has to be told.
+openShift: false
+
 # One image for the operator, the members and the Jobs of backups.
 image:
   # The chart of a release names that release's image. With the chart of a checkout, name one that you have built.

@@ -42,6 +42,7 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
         image: config.image,
         version: OPERATOR_VERSION,
         podNamespace: ownNamespace,
+        assignsUserIds: config.assignedUserIds,
         permitPublicKey: signer.publicKey,
       },
       clusterMetrics,

@@ -44,6 +44,12 @@ export const OPTIONS = [
     help: "Namespace of the lease.",
   },
   {
+    name: "assigned-user-ids",
+    kind: "switch",
+    default: "false",
+    help: "Leave the user and group ids of pods to admission, as OpenShift requires.",
+  },
+  {
     name: "concurrency",
     kind: "count",
     default: "4",

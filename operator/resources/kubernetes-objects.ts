@@ -82,9 +82,9 @@ export interface PodSpec {
 
 export interface PodSecurity {
   readonly runAsNonRoot: true;
-  readonly runAsUser: number;
-  readonly runAsGroup: number;
-  readonly fsGroup: number;
+  readonly runAsUser?: number;
+  readonly runAsGroup?: number;
+  readonly fsGroup?: number;
   readonly fsGroupChangePolicy: "OnRootMismatch";
   readonly seccompProfile: { readonly type: "RuntimeDefault" };
 }

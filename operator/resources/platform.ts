@@ -6,6 +6,8 @@ export interface Platform {
   readonly version: string;
   /** The namespace of the operator's own pod, from where it reaches the members; undefined: it runs in none. */
   readonly podNamespace: string | undefined;
+  /** Whether admission gives pods their user and group ids, as on OpenShift. */
+  readonly assignsUserIds?: boolean;
   /** The public half of the key that signs permits: 32 bytes in base64. */
   readonly permitPublicKey: string;
 }

@@ -13,7 +13,7 @@ import { memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "./platform.ts";
-import { CONTAINER_SECURITY, POD_SECURITY } from "./pod-security.ts";
+import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "./template-hash.ts";
 
@@ -51,7 +51,7 @@ function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts
     enableServiceLinks: false,
     // Time for a leader to hand over and for the last batch to reach the disk.
     terminationGracePeriodSeconds: 30,
-    securityContext: POD_SECURITY,
+    securityContext: podSecurity(platform),
     ...memberPlacement(metadata.name, spec.scheduling),
     ...(pullSecrets && pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [memberContainer(cluster, platform, settled)],

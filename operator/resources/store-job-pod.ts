@@ -2,7 +2,7 @@ import type { EtcdClusterTemplate } from "../types/etcd-cluster-spec.ts";
 import type { PodSpec, Resources } from "./kubernetes-objects.ts";
 import { nodeChoice } from "./placement.ts";
 import type { Platform } from "./platform.ts";
-import { CONTAINER_SECURITY, POD_SECURITY } from "./pod-security.ts";
+import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import type { StoreAccess } from "./store-access.ts";
 
 /** What a pod does that works on a store. */
@@ -34,7 +34,7 @@ export function storeJobPod(work: StoreWork, platform: Platform): PodSpec {
     // Each try is a pod of its own, so that its last words can be read.
     restartPolicy: "Never",
     terminationGracePeriodSeconds: 10,
-    securityContext: POD_SECURITY,
+    securityContext: podSecurity(platform),
     ...(cluster && nodeChoice(cluster.scheduling)),
     ...(pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [

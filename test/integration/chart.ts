@@ -27,6 +27,7 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
     [`watchNamespaces={${WATCHED.join(",")}}`],
     /namespace: team-b[^]*--watch-namespaces=team-a,team-b/,
   ],
+  ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
   ["two operators", ["replicas=2"], /replicas: 2\n/],
   ["no election", ["leaderElection=false"], /type: Recreate\n/],
   ["an image by digest", [`image.digest=sha256:${"0".repeat(64)}`], /kvorum@sha256:0{64}/],

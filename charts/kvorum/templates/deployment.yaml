@@ -1,3 +1,4 @@
+{{- $openShift := or .Values.openShift (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -31,8 +32,10 @@ spec:
       terminationGracePeriodSeconds: 40
       securityContext:
         runAsNonRoot: true
+        {{- if not $openShift }}
         runAsUser: 65532
         runAsGroup: 65532
+        {{- end }}
         seccompProfile:
           type: RuntimeDefault
       {{- with .Values.imagePullSecrets }}
@@ -52,6 +55,9 @@ spec:
             - --leader-elect={{ .Values.leaderElection }}
             - --concurrency={{ .Values.concurrency }}
             - --log-level={{ .Values.logLevel }}
+            {{- if $openShift }}
+            - --assigned-user-ids=true
+            {{- end }}
             {{- with .Values.watchNamespaces }}
             - --watch-namespaces={{ join "," . }}
             {{- end }}

@@ -15,6 +15,7 @@ describe("settings", () => {
       identity: "",
       leaderElect: true,
       leaderElectionNamespace: "",
+      assignedUserIds: false,
       concurrency: 4,
       resyncPeriod: 600_000,
       shutdownGrace: 20_000,

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
 import type { PodSpec } from "../../../../operator/resources/kubernetes-objects.ts";
 import { podTemplate } from "../../../../operator/resources/pod-template.ts";
+import { restoreJob } from "../../../../operator/resources/restore-job.ts";
 import { everyJob } from "../../../support/operator-jobs.ts";
-import { BUCKET, etcdCluster, VOLUME } from "../../../support/operator-objects.ts";
+import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 
 /** Kinds of volumes that the restricted profile of the Pod Security Standards allows. */
@@ -23,7 +24,7 @@ function objections(pod: PodSpec): readonly string[] {
   const found: string[] = [];
   const demand = (isMet: boolean, what: string): void => void (isMet || found.push(what));
   demand(!Object.keys(pod).some((field) => field.startsWith("host")), "host namespaces");
-  demand(securityContext.runAsNonRoot && securityContext.runAsUser > 0, "runs as root");
+  demand(securityContext.runAsNonRoot && securityContext.runAsUser !== 0, "runs as root");
   demand(securityContext.seccompProfile.type === "RuntimeDefault", "seccomp");
   for (const volume of volumes) {
     const kinds = Object.keys(volume).filter((field) => field !== "name");
@@ -73,4 +74,13 @@ describe("the restricted profile of the Pod Security Standards has nothing again
       "member: capabilities",
     ]);
   });
+});
+
+test.each([true, false])("members and Jobs name their user unless admission assigns one: %s", (assignsUserIds) => {
+  const platform = { ...PLATFORM, assignsUserIds };
+  const job = restoreJob(etcdCluster(), { store: etcdBackupStore(BUCKET), key: "k" }, platform);
+  for (const { spec } of [podTemplate(etcdCluster(), platform), job.spec.template]) {
+    expect(JSON.stringify(spec).match(/"(runAsUser|runAsGroup|fsGroup)"/g) ?? []).toHaveLength(assignsUserIds ? 0 : 3);
+    expect(objections(spec)).toEqual([]);
+  }
 });
