@@ -1,8 +1,11 @@
-import { setCondition, timestamp } from "../types/condition.ts";
+import type { ClusterReason } from "../types/condition-reason.ts";
+import { setCondition, timestamp, type ConditionUpdate } from "../types/condition.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus } from "../types/etcd-cluster-status.ts";
 import { clientUrl, hostUrl, memberSelector, podName, selectorText } from "../types/names.ts";
 import { quantityValue } from "../types/quantity.ts";
+import { RUNBOOKS } from "../types/runbook.ts";
+import { clipped } from "./backup-message.ts";
 import type { BackupReadiness } from "./backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
 import type { Decision } from "./decision.ts";
@@ -64,11 +67,19 @@ export function clusterStatus(
     members: refreshesNumbers ? table : withOldNumbers(table, before.members),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: writtenOperation(decision.operation) }),
-    conditions: [...clusterConditions(observation, decision), backups.condition].reduce(
-      (conditions, update) => setCondition(conditions, update, wanted.generation, observation.nowMs),
-      before.conditions ?? [],
-    ),
+    conditions: [...clusterConditions(observation, decision), backups.condition]
+      .map(withRunbook)
+      .reduce(
+        (conditions, update) => setCondition(conditions, update, wanted.generation, observation.nowMs),
+        before.conditions ?? [],
+      ),
   };
+}
+
+/** A message that is too long would make the API server refuse the whole status. */
+function withRunbook(update: ConditionUpdate & { readonly reason: ClusterReason }): ConditionUpdate {
+  const page = RUNBOOKS[update.reason];
+  return { ...update, message: clipped(update.message) + (page === undefined ? "" : `; see docs/runbooks/${page}`) };
 }
 
 function endpointsOf(

@@ -9,6 +9,7 @@ import { deleteAllPods } from "./scenarios/delete-all-pods.ts";
 import { deleteCluster } from "./scenarios/delete-cluster.ts";
 import { deletePod } from "./scenarios/delete-pod.ts";
 import { evictOneOfTwo } from "./scenarios/evict-one-of-two.ts";
+import { followRunbooks } from "./scenarios/follow-runbooks.ts";
 import { foreignObjects } from "./scenarios/foreign-objects.ts";
 import { forbidParallelBackups } from "./scenarios/forbid-parallel-backups.ts";
 import { hibernateAndResume } from "./scenarios/hibernate-and-resume.ts";
@@ -64,6 +65,7 @@ export const ALL: readonly Scenario[] = [
   pause,
   refusedSize,
   foreignObjects,
+  followRunbooks,
   evictOneOfTwo,
   nothingRuns,
   noPodAllowed,

@@ -78,6 +78,10 @@ export class Observer {
     return this.#looks;
   }
 
+  get watcher(): RevisionWatcher {
+    return this.#watcher;
+  }
+
   get writer(): AppendingClient {
     return this.#writer;
   }

@@ -10,6 +10,7 @@ const WATCH_TIMEOUT_MS = 30_000;
 export class RevisionWatcher {
   readonly #endpoints: () => readonly Client[];
   readonly #revisions: number[] = [];
+  readonly #compactions: number[] = [];
   #isStopped = false;
   #cancel: (() => void) | undefined;
   #running: Promise<void> = Promise.resolve();
@@ -21,6 +22,11 @@ export class RevisionWatcher {
   /** In the order in which they came. */
   get revisions(): readonly number[] {
     return this.#revisions;
+  }
+
+  /** Where it was told that its place is compacted. It goes on after each. */
+  get compactions(): readonly number[] {
+    return this.#compactions;
   }
 
   start(): void {
@@ -49,10 +55,11 @@ export class RevisionWatcher {
     const value = {
       key: Buffer.from(APPENDED),
       rangeEnd: Buffer.from(`${APPENDED.slice(0, -1)}0`),
-      startRevision: BigInt((this.#revisions.at(-1) ?? 0) + 1),
+      startRevision: BigInt(Math.max(this.#revisions.at(-1) ?? 0, ...this.#compactions) + 1),
     };
     void stream.send({ requestUnion: { case: "createRequest", value } });
-    for await (const { events, canceled } of stream) {
+    for await (const { events, canceled, compactRevision } of stream) {
+      if (compactRevision > 0n) this.#compactions.push(Number(compactRevision));
       for (const { kv } of events) if (kv) this.#revisions.push(Number(kv.modRevision));
       if (canceled || this.#isStopped) return;
     }

@@ -1,5 +1,8 @@
 import { condition } from "../harness/cluster-under-test.ts";
+import { etcdutlHashes } from "../harness/etcdutl.ts";
+import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import { hashMembers } from "../observer/hash-members.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 const GONE_LIMIT_MS = 180_000;
@@ -17,6 +20,8 @@ export const deleteByMistake: Scenario = {
       await cluster.claims(),
       await cluster.status(),
     ];
+    const [{ revision } = { revision: 0 }] = await hashMembers(await cluster.serving());
+    const hashes = (await etcdutlHashes(cluster, revision)).join();
     const former = (await test.objects.cluster("x"))?.metadata.uid ?? "";
     await test.kubectl("delete", "etcdcluster", "x", "--wait=false");
     await waitUntil(
@@ -34,13 +39,9 @@ export const deleteByMistake: Scenario = {
     const message = condition(status?.conditions, "Degraded")?.message ?? "";
     test.check(message.includes(`set spec.bootstrap.adopt to ${former}`), `the status says what to write: ${message}`);
     test.check((await cluster.pods()).length === 0, "nothing runs beside the volumes that were left");
-    await test.kubectl(
-      "patch",
-      "etcdcluster",
-      "x",
-      "--type=merge",
-      `--patch={"spec":{"bootstrap":{"adopt":"${former}"}}}`,
-    );
+    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: "a-typo" });
+    await untilReason(test, "Degraded", "AdoptionBlocked");
+    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: former });
     const time = await cluster.settled(3);
     const [now, kept, adopted] = [await cluster.memberIds(), await cluster.claims(), await cluster.status()];
     test.check(adopted.clusterID === clusterID, `after ${time} it is cluster ${String(adopted.clusterID)} again`);
@@ -52,6 +53,8 @@ export const deleteByMistake: Scenario = {
       [...claims].every(([name, uid]) => kept.get(name) === uid),
       "the claims are the same",
     );
+    const hashesNow = (await etcdutlHashes(cluster, revision)).join();
+    test.check(hashesNow === hashes, `etcdutl's HashKV at ${String(revision)}: ${hashesNow}, before ${hashes}`);
     await cluster.scale(1);
     await cluster.settled(1);
     test.check((await test.objects.claims("x")).length === 1, "scaled to 1, the claims of the others go as usual");

@@ -1,7 +1,10 @@
 import { waitUntil } from "../../support/wait-until.ts";
 import { condition } from "../harness/cluster-under-test.ts";
-import { completed, verified } from "../harness/backup-ends.ts";
+import { snapshotsOf } from "../harness/etcdutl.ts";
+import { judgeNewLife } from "../harness/judge-new-life.ts";
+import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
 import { readAppended } from "../observer/appending-client.ts";
 
 /** Two of three disks are lost for good, and somebody does what the status says. */
@@ -17,35 +20,49 @@ export const loseTheQuorum: Scenario = {
     const { clusterID: formerId } = await before.status();
     await test.judge(before);
     const after = test.observe("x", 0);
+    const snapshots = await snapshotsOf(after);
     for (const ordinal of [0, 1])
       await test.kubectl("delete", "persistentvolumeclaim", `data-x-${String(ordinal)}`, "--wait=false");
     // All pods at once, as when nodes fail: the survivor has to say what it has without anybody to lead it.
     await test.kubectl("delete", "pod", "x-0", "x-1", "x-2", "--grace-period=1", "--wait=false");
     const { status } = await after.until("the survivor is named", (object) => {
-      return condition(object.status?.conditions, "RecoveryPossible")?.status === "True";
+      const areEmpty = object.status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
+      return areEmpty && condition(object.status?.conditions, "RecoveryPossible")?.status === "True";
     });
     const message = condition(status?.conditions, "RecoveryPossible")?.message ?? "";
     test.check(message.startsWith("x-2 has revision"), `the status names the survivor: ${message}`);
 
-    const spec = { clusterRef: { name: "x" }, storeRef: { name: "s3" }, member: "x-2" };
-    await test.applyKvorum("EtcdBackup", "survivor", spec);
-    const backup = await verified(test, "survivor");
+    await askWithWrongKeys(test);
+    // A pod that stays and does not answer, as on a silent node.
+    await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
-    const source = { backupRef: { name: "survivor" } };
-    await test.applyKvorum("EtcdRestore", "back", { source, clusterName: "x", inPlace: true });
-    await completed(test, "back");
+    await followRunbook(test, "recovery-blocked.md#try-again");
+    await after.until("it waits for the silent pod", (object) => {
+      return /^x-1 still to stop.*out-of-service/.test(condition(object.status?.conditions, "Ready")?.message ?? "");
+    });
+    test.check(!(await test.kubectl("get", "jobs")).includes("x-restore"), "nothing is restored while a pod may run");
+    await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");
     await after.settled(3);
     test.check(true, `three members serve again after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
 
     const [first] = await after.serving();
     const found = first ? await readAppended(first.client) : new Map<string, never>();
     const kept = writes.filter(({ key, revision }) => found.get(key)?.modRevision === revision);
-    test.check(
-      kept.length === writes.length,
-      `${String(kept.length)} of ${String(writes.length)} writes are there (revision ${String(backup.revision)})`,
-    );
+    test.check(kept.length === writes.length, `${String(kept.length)} of ${String(writes.length)} writes are there`);
     const { clusterID } = await after.status();
     test.check(clusterID !== formerId, `under another cluster id: ${String(clusterID)}, before ${String(formerId)}`);
+    await judgeNewLife(test, after, snapshots);
+    await followRunbook(test, "recovery-blocked.md#withdraw");
     await test.judge(after, { except: ["I3", "I4"] });
   },
 };
+
+/** The first attempt fails at the store, whose keys are then put right. */
+async function askWithWrongKeys(test: TestCase): Promise<void> {
+  const keys = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
+  await followRunbook(test, "store-refused.md#replace-the-keys", { ...keys, SECRET_KEY: "wrong" });
+  await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
+  await untilReason(test, "BackupReady", "StoreRefused");
+  await untilReason(test, "Progressing", "RecoveryBlocked");
+  await followRunbook(test, "store-refused.md#replace-the-keys", keys);
+}

@@ -1,5 +1,6 @@
 import { condition } from "../harness/cluster-under-test.ts";
 import { waitUntil } from "../../support/wait-until.ts";
+import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const TOLD_MAX_MS = 20_000;
@@ -36,7 +37,7 @@ export const refusedSize: Scenario = {
       '--patch={"spec":{"storage":{"size":"512Mi"}}}',
     );
     test.check(refusal?.includes("cannot shrink") ?? false, `less than the volumes have is refused: ${refusal ?? ""}`);
-    await cluster.patch({ storage: { size: "1Gi" } });
+    await followRunbook(test, "object-refused.md#take-back-a-larger-size");
     await cluster.settled(5);
     const kept = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
     test.check(kept === 3, `the wish is taken back, and no pod was restarted (${String(kept)} of 3 are the same)`);

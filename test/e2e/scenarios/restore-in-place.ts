@@ -1,7 +1,10 @@
 import { waitUntil } from "../../support/wait-until.ts";
 import { completed, verified } from "../harness/backup-ends.ts";
+import { snapshotsOf } from "../harness/etcdutl.ts";
+import { judgeNewLife } from "../harness/judge-new-life.ts";
+import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { readAppended } from "../observer/appending-client.ts";
+import { APPENDED, readAppended } from "../observer/appending-client.ts";
 
 const KEYS = 100;
 
@@ -14,26 +17,20 @@ export const restoreInPlace: Scenario = {
     const before = await test.createCluster("x", { replicas: 3 });
     await before.settled(3);
     const { writer } = before.observer;
-    const written = (count: number): Promise<true> =>
-      waitUntil(`${String(count)} keys are written`, () => (writer.writes.length >= count ? true : undefined), {
-        timeoutMs: 60_000,
-      });
-    await written(KEYS);
-    await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
-    const { revision = 0, hashKV } = await verified(test, "first");
-    await written(writer.writes.length + KEYS);
+    await waitUntil(`${String(KEYS)} keys are written`, () => writer.writes.length >= KEYS || undefined);
     const { clusterID: formerId } = await before.status();
     const claims = await before.claims();
     await test.judge(before);
+    const after = test.observe("x", 0);
+    const snapshots = await snapshotsOf(after);
+    await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
+    const { revision = 0, hashKV } = await verified(test, "first");
+    const [member] = await after.serving();
+    for (let n = 0; n < KEYS; n++) await member?.client.kv.put({ key: Buffer.from(`${APPENDED}lost-${String(n)}`) });
 
     const startMs = performance.now();
-    await test.applyKvorum("EtcdRestore", "back", {
-      source: { backupRef: { name: "first" } },
-      clusterName: "x",
-      inPlace: true,
-    });
-    await completed(test, "back");
-    const after = test.observe("x", 0);
+    const made = await followRunbook(test, "no-survivor.md#restore-the-newest-backup", { STORE: "s3" });
+    await completed(test, made.slice(made.indexOf("/") + 1));
     await after.settled(3);
     test.check(true, `restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const serving = await after.serving();
@@ -45,7 +42,7 @@ export const restoreInPlace: Scenario = {
     const isNoLater = [...found.values()].every(({ modRevision }) => modRevision <= revision);
     test.check(
       isThere && isNoLater && kept.length >= KEYS,
-      `it has the ${String(kept.length)} keys of the backup and none of the ${String(writer.writes.length - kept.length)} later ones`,
+      `it has the ${String(kept.length)} keys of the backup and none of the ${String(KEYS)} later ones`,
     );
     const { clusterID } = await after.status();
     test.check(clusterID !== formerId, `it is another cluster now: ${String(clusterID)}, before ${String(formerId)}`);
@@ -62,5 +59,12 @@ export const restoreInPlace: Scenario = {
     const claimsAfter = await after.claims();
     const isFirstKept = claims.get("data-x-0") === claimsAfter.get("data-x-0");
     test.check(isFirstKept, "the first volume is the same one");
+    await judgeNewLife(test, after, snapshots);
+
+    await test.kubectl("delete", "secret/s3-credentials", "etcdbackupstore/s3");
+    const uids = (await after.pods()).map(({ metadata }) => metadata.uid);
+    await after.deletePods(0, 1, 2);
+    test.check(true, `without the store and its Secret all pods are back after ${await after.recovered(3, uids)}`);
+    await test.judge(after, { except: ["I3", "I4"] });
   },
 };

@@ -1,14 +1,45 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { backupReadiness } from "../../../../operator/plan/backup-readiness.ts";
 import { STALLED, WRONG } from "../../../../operator/plan/cluster-conditions.ts";
-import { CLUSTER_REASONS } from "../../../../operator/types/condition-reason.ts";
+import { clusterStatus } from "../../../../operator/plan/cluster-status.ts";
+import { wait } from "../../../../operator/plan/decide.ts";
+import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
+import { RUNBOOKS } from "../../../../operator/types/runbook.ts";
 import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { etcdCluster } from "../../../support/operator-objects.ts";
+import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/runbook-pages.ts";
+import { observed } from "../plan/observed.ts";
 
-const rows = readFileSync(join(repositoryRoot, "docs/runbooks/README.md"), "utf8").matchAll(/^\| `(\w+)` /gm);
-const told = new Set([...rows].map(([, reason]) => reason));
+test.each([...new Set([...STALLED, ...WRONG])])(
+  "the message of %s ends with its page, and fits however long it was",
+  (reason) => {
+    const backups = backupReadiness({ clusterUid: "u", backups: [], schedules: [], lastBackup: undefined });
+    const decision = wait(reason, "word ".repeat(1000), 1000);
+    const { conditions } = clusterStatus(observed(3), decision, etcdCluster(), { refreshesNumbers: true, backups });
+    const { message = "" } = findCondition(conditions, "Ready") ?? {};
+    expect(RUNBOOK_PAGES.get(message.split("; see docs/runbooks/")[1] ?? "")).toContain(`# ${reason}: `);
+    expect(message.length).toBeLessThanOrEqual(CONDITIONS.items.properties.message.maxLength);
+  },
+);
 
-test("the runbooks have every reason that needs a person, and none that there is not", () => {
-  expect([...STALLED, ...WRONG].filter((reason) => !told.has(reason))).toEqual([]);
-  expect([...told].filter((reason) => !Object.hasOwn(CLUSTER_REASONS, String(reason)))).toEqual([]);
+test("every page is about one reason and is in the index", () => {
+  expect(new Set(RUNBOOK_PAGES.keys())).toEqual(new Set(["README.md", ...Object.values(RUNBOOKS)]));
+  for (const [reason, page] of Object.entries(RUNBOOKS)) {
+    expect(RUNBOOK_PAGES.get(page)).toContain(`# ${reason}: `);
+    expect(RUNBOOK_PAGES.get("README.md")).toContain(`[${reason}](${page})`);
+  }
+});
+
+test("links between the pages lead somewhere", () => {
+  const links = [...RUNBOOK_PAGES.values()].join("").match(/(?<=\]\()[a-z-]+\.md[^)]*/g);
+  expect(links?.filter((link) => !RUNBOOK_PAGES.has(link) && !RUNBOOK_COMMANDS.has(link))).toEqual([]);
+});
+
+test("the end-to-end scenarios follow exactly the remedies that there are", () => {
+  const folder = join(repositoryRoot, "test/e2e/scenarios");
+  const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
+  const remedies = [...RUNBOOK_COMMANDS.keys()].filter((link) => !link.endsWith("#look"));
+  expect(new Set(sources.join("").match(/(?<=")[a-z-]+\.md#[a-z-]+/g))).toEqual(new Set(remedies));
 });

@@ -1,0 +1,30 @@
+import type { ClusterReason } from "./condition-reason.ts";
+
+/** The page in `docs/runbooks` for each reason that may need a person. */
+export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
+  AdoptionBlocked: "adoption-blocked.md",
+  BackupFailed: "backup-failed.md",
+  BootstrapInterrupted: "bootstrap-interrupted.md",
+  ClusterIDMismatch: "cluster-id-mismatch.md",
+  FinalBackupFailed: "final-backup-failed.md",
+  ForeignMember: "foreign-member.md",
+  ForeignObject: "foreign-object.md",
+  ForeignVolume: "foreign-volume.md",
+  LearnerStuck: "learner-stuck.md",
+  LoginRequired: "login-required.md",
+  MemberUnhealthy: "member-unhealthy.md",
+  MembershipBlocked: "membership-blocked.md",
+  NoLeader: "no-leader.md",
+  NoSpace: "no-space.md",
+  NoSurvivor: "no-survivor.md",
+  ObjectRefused: "object-refused.md",
+  QuorumLost: "quorum-lost.md",
+  RecoveryBlocked: "recovery-blocked.md",
+  RemovedMember: "removed-member.md",
+  RestoreFailed: "restore-failed.md",
+  RolloutBlocked: "rollout-blocked.md",
+  RolloutStalled: "rollout-stalled.md",
+  StoreRefused: "store-refused.md",
+  StoreUnreachable: "store-unreachable.md",
+  TlsNeeded: "tls-needed.md",
+};

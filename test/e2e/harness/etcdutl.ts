@@ -1,0 +1,52 @@
+import { execFile } from "node:child_process";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import type { ClusterUnderTest } from "./cluster-under-test.ts";
+
+interface HashKv {
+  readonly hash: number;
+  readonly hashRevision: number;
+}
+
+/** A snapshot of each of three members. */
+export async function snapshotsOf({ observer }: ClusterUnderTest): Promise<readonly Buffer[]> {
+  await waitUntil("three members serve", () => observer.serving().length === 3 || undefined);
+  return Promise.all(
+    observer.serving().map(async ({ client }) => {
+      const blobs: Uint8Array[] = [];
+      for await (const { blob } of client.maintenance.snapshot({})) blobs.push(blob);
+      return Buffer.concat(blobs);
+    }),
+  );
+}
+
+/** The HashKV that etcd's own etcdutl finds in each member's snapshot, up to that revision or the newest. */
+export async function etcdutlHashes(cluster: ClusterUnderTest, revision = 0): Promise<readonly number[]> {
+  const hashes = await Promise.all((await snapshotsOf(cluster)).map((snapshot) => hashKv(snapshot, revision)));
+  return hashes.map(({ hash }) => hash);
+}
+
+/** The HashKV of what etcdutl itself restores from a snapshot, bumped to that revision and marked as compacted. */
+export async function restoredHash(snapshot: Buffer, revision: number): Promise<number> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-restored-"));
+  writeFileSync(join(folder.path, "db"), snapshot);
+  const bump = `--bump-revision=${String(revision - (await hashKv(snapshot)).hashRevision)}`;
+  await etcdutl(folder.path, "snapshot", "restore", "db", "--data-dir=data", bump, "--mark-compacted");
+  return (await hashKv(readFileSync(join(folder.path, "data/member/snap/db")))).hash;
+}
+
+async function hashKv(database: Buffer, revision = 0): Promise<HashKv> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-hash-"));
+  writeFileSync(join(folder.path, "db"), database);
+  return JSON.parse(
+    await etcdutl(folder.path, "hashkv", "db", `--rev=${String(revision)}`, "--write-out=json"),
+  ) as HashKv;
+}
+
+async function etcdutl(cwd: string, ...args: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(join(etcdBinaries(), "etcdutl"), args, { cwd })).stdout;
+}

@@ -1,0 +1,35 @@
+import { execFile } from "node:child_process";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
+import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
+import { kubeconfigPath } from "../../../tools/kubernetes/places.ts";
+import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
+import type { TestCase } from "./test-case.ts";
+
+const LIMIT_MS = 120_000;
+
+/** Runs the commands of a runbook's section as they are written, for the cluster `x`, and gives what they print. */
+export async function followRunbook(
+  test: TestCase,
+  link: string,
+  variables: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const commands = RUNBOOK_COMMANDS.get(link);
+  if (commands === undefined) throw new Error(`there are no commands at ${link}`);
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-runbook-"));
+  const script = `kubectl() { "${kubectlPath}" --namespace=${test.namespace} "$@"; }\n${commands}`;
+  const PATH = `${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
+  const env = { HOME: folder.path, PATH, KUBECONFIG: kubeconfigPath, NAME: "x", ...variables };
+  const { stdout } = await promisify(execFile)("sh", ["-euc", script], { env, cwd: folder.path, timeout: LIMIT_MS });
+  return stdout.trim();
+}
+
+/** Waits until a condition of the cluster `x` has that reason. */
+export async function untilReason(test: TestCase, type: string, reason: string): Promise<void> {
+  const path = `{.status.conditions[?(@.type=="${type}")].reason}`;
+  await test.kubectl("wait", "etcdcluster/x", `--for=jsonpath=${path}=${reason}`, "--timeout=110s");
+  test.check(true, `${type} says ${reason}`);
+}
