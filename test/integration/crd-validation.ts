@@ -110,6 +110,9 @@ function takenBack(server: BareApiServer): void {
 
 /** The defaults that the operator fills in by itself, in a template or a simulated cluster, are the API server's. */
 function defaulted(server: BareApiServer): void {
+  create(server, cluster({}, "unseen"));
+  const unseen = server.kubectl(["get", "etcd", "unseen", "--output=jsonpath={.status.observedGeneration}"]);
+  verdicts.check(unseen.text.trim() === "-1", "a cluster that the operator has not seen has observedGeneration -1");
   for (const [title, schema, manifest] of [
     ["an EtcdCluster", ETCD_CLUSTER_SPEC, cluster({ server: { autoCompaction: { retention: "1h" } } }, "defaulted")],
     ["an EtcdRestore", ETCD_RESTORE_SPEC, restore({}, "defaulted")],
