@@ -76,7 +76,12 @@ function newCertificate(wanted: WantedCertificate, options: IssueOptions): Promi
   const [certificate = "", key = ""] = [secretText(authority, "tls.crt"), secretText(authority, "tls.key")];
   const endMs = certificateIn(authority)?.validToDate.getTime() ?? Infinity;
   const notAfter = new Date(Math.min(nowMs + CERTIFICATE_MS, endMs));
-  return issueCertificate({ ...request, notAfter, issuer: { certificate, key } });
+  return issueCertificate({
+    ...request,
+    notAfter,
+    isClientOnly: wanted.purpose !== "Members",
+    issuer: { certificate, key },
+  });
 }
 
 /**

@@ -35,13 +35,15 @@ export interface CertificateRequest {
   readonly hosts: readonly string[];
   /** Whether it may vouch for others. */
   readonly isAuthority: boolean;
+  /** No server may show it: clients take the common name for a host if a certificate names no hosts. */
+  readonly isClientOnly?: boolean;
   readonly notBefore: Date;
   readonly notAfter: Date;
   /** Who vouches for it; undefined: it vouches for itself. */
   readonly issuer?: IssuedCertificate | undefined;
 }
 
-/** Makes a key (ECDSA, P-256) and a certificate for it, good for servers and clients. */
+/** Makes a key (ECDSA, P-256) and a certificate for it. */
 export async function issueCertificate(request: CertificateRequest): Promise<IssuedCertificate> {
   const { subject, notBefore, notAfter, issuer } = request;
   const keys = await crypto.subtle.generateKey(KEY_ALGORITHM, true, ["sign", "verify"]);
@@ -68,12 +70,15 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
   return { certificate: `${certificate.toString("pem")}\n`, key: `${PemConverter.encode(pkcs8, "PRIVATE KEY")}\n` };
 }
 
-function extensionsOf({ hosts, isAuthority }: CertificateRequest): readonly Extension[] {
+function extensionsOf({ hosts, isAuthority, isClientOnly = false }: CertificateRequest): readonly Extension[] {
   const names = hosts.map((host) => ({ type: isIP(host) === 0 ? ("dns" as const) : ("ip" as const), value: host }));
   return [
     new BasicConstraintsExtension(isAuthority, undefined, true),
     new KeyUsagesExtension(KeyUsageFlags.digitalSignature | (isAuthority ? SIGNER : 0), true),
-    new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
+    new ExtendedKeyUsageExtension([
+      ...(isClientOnly ? [] : [ExtendedKeyUsage.serverAuth]),
+      ExtendedKeyUsage.clientAuth,
+    ]),
     ...(names.length > 0 ? [new SubjectAlternativeNameExtension(names)] : []),
   ];
 }

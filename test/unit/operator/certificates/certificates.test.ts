@@ -270,6 +270,12 @@ test("members and applications accept each other, by every name of the cluster",
     expect(await greeted(members, connection, servername)).toBe("client of x");
 });
 
+test("a user with the name of the Service cannot pose as a member", async () => {
+  const user = { ...wanted("Connection"), commonName: "x-client" };
+  const impostor = await issueSecret(user, { authority, former: undefined, nowMs: NOW_MS });
+  await expect(greeted(impostor, connection, "x-client")).rejects.toThrow("certificate purpose");
+});
+
 const withHosts = (...hosts: readonly string[]) => ({ ...wanted("Members"), hosts });
 const hostsOf = (data: SecretData) => certificateIn(data)?.subjectAltName;
 
