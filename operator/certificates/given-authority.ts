@@ -1,7 +1,19 @@
+import type { X509Certificate } from "node:crypto";
+import { CLIENT, SERVER } from "../../server/host/certificate-chain.ts";
+import { readCertificate } from "../../server/host/certificate.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import { CERTIFICATE_MS, DAY_MS } from "./certificate-life.ts";
 import { judgeCertificate } from "./judge-certificate.ts";
-import { certificateIn, IN_OFFICE_SINCE, isIssuedBy, secretData, secretText, type SecretData } from "./secret-data.ts";
+import {
+  certificateIn,
+  certificatesOf,
+  CHAIN,
+  IN_OFFICE_SINCE,
+  isIssuedBy,
+  secretData,
+  secretText,
+  type SecretData,
+} from "./secret-data.ts";
 
 /** So long before its end an authority that nobody renews is told: the cluster ends with it. */
 const NOTICE_MS = 90 * DAY_MS;
@@ -19,29 +31,51 @@ export function givenFlaw(given: SecretData | undefined, wanted: WantedCertifica
   if (!certificate || !judged) return "tls.crt has no certificate";
   if (judged.expiryMs < nowMs + CERTIFICATE_MS) return "it ends within a year, and so would all that it signs";
   if (judged.flaw !== undefined) return judged.flaw;
-  // Members would have to trust that one, and whomever else it vouches for.
-  return isIssuedBy(certificate, certificate)
+  if (certificate.validFromDate.getTime() > nowMs) return "it is not valid yet";
+  return isIssuedBy(certificate, certificate) ? limitFlaw(certificate) : undefined;
+}
+
+/** Left unchecked, members would refuse each other months later, at the first renewal. */
+function limitFlaw(certificate: X509Certificate): string | undefined {
+  const { constraints, purposes = [SERVER, CLIENT] } = readCertificate(certificate);
+  if (constraints) return "it has name constraints, and the members' names and addresses change";
+  return purposes.includes(SERVER) && purposes.includes(CLIENT)
     ? undefined
-    : "another authority has signed it: make one that signs itself";
+    : "its extended key usage must allow servers and clients";
 }
 
 /** Whether the cluster's authority is the one that the user has brought. */
 export function isCopyOf(own: SecretData | undefined, given: SecretData): boolean {
-  const [left, right] = [certificateIn(own), certificateIn(given)];
-  return (
-    left !== undefined &&
-    left.fingerprint256 === right?.fingerprint256 &&
-    secretText(own, "tls.key") === secretText(given, "tls.key")
-  );
+  const chain = secretText(own, CHAIN) ?? "";
+  const isSame =
+    chain === ""
+      ? certificateIn(own)?.fingerprint256 === certificateIn(given)?.fingerprint256
+      : chain === chainOf(given);
+  return isSame && certificateIn(own) !== undefined && secretText(own, "tls.key") === secretText(given, "tls.key");
 }
 
-/** What the Secret with the cluster's authority should have, so that it signs as one of the operator's own does. */
-export function copyOf(given: SecretData, nowMs: number): Readonly<Record<string, string>> {
-  const certificate = certificateIn(given)?.toString() ?? "";
+/**
+ * What the Secret with the cluster's authority should have, so that it signs as one of the operator's own does. The root of an
+ * intermediate is never trusted: anybody who got a certificate named root from it would own the cluster.
+ */
+export async function copyOf(given: SecretData, nowMs: number): Promise<Readonly<Record<string, string>>> {
+  const first = certificateIn(given);
+  const isIntermediate = first !== undefined && !isIssuedBy(first, first);
+  const pair = { certificate: first?.toString() ?? "", key: secretText(given, "tls.key") ?? "" };
+  // Loaded only when needed: it takes 25 MB.
+  const { selfSignedTwin } = await import("../../server/host/issue-certificate.ts");
+  const certificate = isIntermediate ? await selfSignedTwin(pair) : pair.certificate;
   return secretData({
     "ca.crt": certificate,
     "tls.crt": certificate,
-    "tls.key": secretText(given, "tls.key") ?? "",
+    "tls.key": pair.key,
+    [CHAIN]: isIntermediate ? chainOf(given) : "",
     [IN_OFFICE_SINCE]: new Date(nowMs).toISOString(),
   });
+}
+
+function chainOf(given: SecretData): string {
+  return certificatesOf(secretText(given, "tls.crt") ?? "")
+    .map((each) => each.toString())
+    .join("");
 }

@@ -6,6 +6,7 @@ import { hostNames } from "./host-name.ts";
 import { judgeCertificate, namesIn, OTHER_HOSTS } from "./judge-certificate.ts";
 import {
   certificateIn,
+  CHAIN,
   IN_OFFICE_SINCE,
   inOfficeSinceMs,
   isIssuedBy,
@@ -39,7 +40,7 @@ export async function issueSecret(wanted: WantedCertificate, options: IssueOptio
   const isAuthority = wanted.purpose === "Authority";
   const trusted = isAuthority ? [certificate] : trustedBeside(certificate, options);
   const sinceMs = (kept && inOfficeSinceMs(options.former)) ?? options.nowMs;
-  const facts = isAuthority ? { [IN_OFFICE_SINCE]: new Date(sinceMs).toISOString() } : wanted.facts;
+  const facts = isAuthority ? { [CHAIN]: "", [IN_OFFICE_SINCE]: new Date(sinceMs).toISOString() } : wanted.facts;
   return secretData({ ...facts, "ca.crt": trusted.join(""), "tls.crt": certificate, "tls.key": key });
 }
 
@@ -59,7 +60,7 @@ function formerHosts(wanted: WantedCertificate, { former, authority, nowMs }: Is
   return certificate && isGood ? namesIn(certificate).slice(0, MAX_FORMER_HOSTS) : [];
 }
 
-function newCertificate(wanted: WantedCertificate, options: IssueOptions): Promise<IssuedCertificate> {
+async function newCertificate(wanted: WantedCertificate, options: IssueOptions): Promise<IssuedCertificate> {
   const { authority, nowMs } = options;
   const isAuthority = wanted.purpose === "Authority";
   const request = {
@@ -76,12 +77,11 @@ function newCertificate(wanted: WantedCertificate, options: IssueOptions): Promi
   const [certificate = "", key = ""] = [secretText(authority, "tls.crt"), secretText(authority, "tls.key")];
   const endMs = certificateIn(authority)?.validToDate.getTime() ?? Infinity;
   const notAfter = new Date(Math.min(nowMs + CERTIFICATE_MS, endMs));
-  return issueCertificate({
-    ...request,
-    notAfter,
-    isClientOnly: wanted.purpose !== "Members",
-    issuer: { certificate, key },
-  });
+  const isClientOnly = wanted.purpose !== "Members";
+  const issued = await issueCertificate({ ...request, notAfter, isClientOnly, issuer: { certificate, key } });
+  // For clients that trust only the root above an intermediate authority.
+  const chain = isClientOnly ? "" : (secretText(authority, CHAIN) ?? "");
+  return { ...issued, certificate: issued.certificate + chain };
 }
 
 /**

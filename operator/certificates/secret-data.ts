@@ -7,6 +7,9 @@ export type SecretData = Readonly<Partial<Record<string, string>>>;
 /** Beside an authority: since when it is the cluster's. One that a user has brought may be years older. */
 export const IN_OFFICE_SINCE = "since";
 
+/** Beside the self-signed twin of an intermediate authority: its real certificate, and those above it. */
+export const CHAIN = "chain.crt";
+
 /** Texts as a Secret has them. */
 export function secretData(texts: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, Buffer.from(value).toString("base64")]));
@@ -39,9 +42,14 @@ export function certificateIn(data: SecretData | undefined): X509Certificate | u
 export function trustedIn(data: SecretData | undefined): readonly X509Certificate[] {
   const known = data && authorities.get(data);
   if (!data || known) return known ?? [];
-  const read = pemCertificates(secretText(data, "ca.crt") ?? "").flatMap((pem) => certificateOf(pem) ?? []);
+  const read = certificatesOf(secretText(data, "ca.crt") ?? "");
   authorities.set(data, read);
   return read;
+}
+
+/** The readable certificates in a text. */
+export function certificatesOf(text: string): readonly X509Certificate[] {
+  return pemCertificates(text).flatMap((pem) => certificateOf(pem) ?? []);
 }
 
 /** Whether that authority has signed it. */

@@ -25,11 +25,11 @@ export function isGivenAuthority(world: Caches, cluster: EtcdCluster, own: Secre
 }
 
 /** What the Secret with the cluster's authority should have; throws if that is not to be had. */
-export function takenAuthority(
+export async function takenAuthority(
   world: Caches,
   cluster: EtcdCluster,
   wanted: WantedCertificate,
-): Readonly<Record<string, string>> {
+): Promise<Readonly<Record<string, string>>> {
   const given = givenAuthority(world, cluster);
   const secret = `Secret ${cluster.spec.tls?.authoritySecretRef?.name ?? ""}`;
   if (!given) {

@@ -42,7 +42,7 @@ export async function writeCertificate(
     return;
   }
   const data = hasGivenAuthority(cluster, wanted)
-    ? takenAuthority(world, cluster, wanted)
+    ? await takenAuthority(world, cluster, wanted)
     : await issuedData(world, cluster, wanted, former);
   if (known) {
     const { resourceVersion } = known.metadata;

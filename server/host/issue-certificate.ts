@@ -70,7 +70,37 @@ export async function issueCertificate(request: CertificateRequest): Promise<Iss
   return { certificate: `${certificate.toString("pem")}\n`, key: `${PemConverter.encode(pkcs8, "PRIVATE KEY")}\n` };
 }
 
-function extensionsOf({ hosts, isAuthority, isClientOnly = false }: CertificateRequest): readonly Extension[] {
+/**
+ * A self-signed certificate with the name, key and dates of an intermediate authority. To trust it is to trust what that authority
+ * signs, and nothing else of its root. The intermediate itself would not do: OpenSSL wants every chain to end self-signed.
+ */
+export async function selfSignedTwin(authority: IssuedCertificate): Promise<string> {
+  const { subject, publicKey, signingKey, algorithm, keyId } = await signerOf(authority);
+  const { notBefore, notAfter } = new X509Certificate(authority.certificate);
+  const twin = await X509CertificateGenerator.create({
+    serialNumber: randomSerial(),
+    subject,
+    issuer: subject,
+    notBefore,
+    notAfter,
+    signingAlgorithm: algorithm,
+    publicKey,
+    signingKey,
+    extensions: [
+      ...extensionsOf({ hosts: [], isAuthority: true }),
+      keyId === undefined
+        ? await SubjectKeyIdentifierExtension.create(publicKey)
+        : new SubjectKeyIdentifierExtension(keyId),
+    ],
+  });
+  return `${twin.toString("pem")}\n`;
+}
+
+function extensionsOf({
+  hosts,
+  isAuthority,
+  isClientOnly = false,
+}: Pick<CertificateRequest, "hosts" | "isAuthority" | "isClientOnly">): readonly Extension[] {
   const names = hosts.map((host) => ({ type: isIP(host) === 0 ? ("dns" as const) : ("ip" as const), value: host }));
   return [
     new BasicConstraintsExtension(isAuthority, undefined, true),

@@ -16,18 +16,18 @@ export interface SecuredMember {
   readonly secrets: Readonly<Record<CertificatePurpose, SecretData>>;
 }
 
-/** Data of the Secrets that the operator makes for EtcdCluster x. */
-export async function clusterSecrets(): Promise<SecuredMember["secrets"]> {
+/** Data of the Secrets that the operator makes for EtcdCluster x, with that authority or a new one. */
+export async function clusterSecrets(authority?: SecretData): Promise<SecuredMember["secrets"]> {
   const nowMs = Date.now();
-  const secrets: Partial<Record<CertificatePurpose, SecretData>> = {};
+  const secrets: Partial<Record<CertificatePurpose, SecretData>> = authority ? { Authority: authority } : {};
   for (const wanted of clusterCertificates(etcdCluster()))
-    secrets[wanted.purpose] = await issueSecret(wanted, { authority: secrets.Authority, former: undefined, nowMs });
+    secrets[wanted.purpose] ??= await issueSecret(wanted, { authority: secrets.Authority, former: undefined, nowMs });
   return secrets as SecuredMember["secrets"];
 }
 
 /** Starts one with the operator's certificates; it ends with the test. */
-export async function securedMember(): Promise<SecuredMember> {
-  const secrets = await clusterSecrets();
+export async function securedMember(authority?: SecretData): Promise<SecuredMember> {
+  const secrets = await clusterSecrets(authority);
   const folder = mountedSecret(secrets.Members);
   const fileOf = (key: string): string => join(folder, key);
   const tls = { caFile: fileOf("ca.crt"), certFile: fileOf("tls.crt"), keyFile: fileOf("tls.key") };

@@ -15,7 +15,7 @@ import {
 } from "../../../../operator/certificates/secret-data.ts";
 import { clusterCertificates, type WantedCertificate } from "../../../../operator/resources/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
-import { issueCertificate } from "../../../../server/host/issue-certificate.ts";
+import { issueCertificate, type CertificateRequest } from "../../../../server/host/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 // After the code that loads what it needs.
 import {
@@ -171,7 +171,7 @@ test("an authority that was brought takes over as one of the operator's own does
   const laterMs = NOW_MS + 300 * DAY_MS;
   const brought = await broughtAuthority();
   expect(givenFlaw(brought, wanted("Authority"), laterMs)).toBeUndefined();
-  const next = copyOf(brought, laterMs);
+  const next = await copyOf(brought, laterMs);
   expect(isCopyOf(next, brought)).toBe(true);
   const current = await issue("Members", authority, undefined, laterMs - DAY_MS);
   expect(judge(current, wanted("Members"), { by: next, nowMs: laterMs })).toMatchObject({
@@ -187,7 +187,10 @@ test("an authority that was brought takes over as one of the operator's own does
 });
 
 test("an authority that was brought may be followed by another one of the same name", async () => {
-  const [first, second] = [copyOf(await broughtAuthority(), NOW_MS), copyOf(await broughtAuthority(), NOW_MS)];
+  const [first, second] = [
+    await copyOf(await broughtAuthority(), NOW_MS),
+    await copyOf(await broughtAuthority(), NOW_MS),
+  ];
   const old = await issue("Members", first);
   const server = await issue("Members", second, old);
   const client = await issueSecret(wanted("Connection"), {
@@ -206,16 +209,19 @@ test("what cannot be a cluster's authority is refused in words", async () => {
   expect(flawIn(undefined)).toBe("tls.crt has no certificate");
   expect(flawIn(await broughtAuthority(90))).toContain("it ends within a year");
   expect(flawIn({ ...(await broughtAuthority()), "tls.key": authority["tls.key"] })).toContain("another certificate's");
-  const signed = await issueCertificate({
-    subject: "CN=below",
-    hosts: [],
-    isAuthority: true,
-    notBefore: new Date(NOW_MS),
-    notAfter: new Date(NOW_MS + 3000 * DAY_MS),
-    issuer: { certificate: secretText(authority, "tls.crt") ?? "", key: secretText(authority, "tls.key") ?? "" },
-  });
-  const below = secretData({ "tls.crt": signed.certificate, "tls.key": signed.key });
-  expect(flawIn(below)).toContain("another authority has signed it");
+  const made = async (more: Partial<CertificateRequest>) => {
+    const dates = { notBefore: new Date(NOW_MS - DAY_MS), notAfter: new Date(NOW_MS + 3000 * DAY_MS) };
+    const { certificate, key } = await issueCertificate({
+      subject: "CN=a",
+      hosts: [],
+      isAuthority: true,
+      ...dates,
+      ...more,
+    });
+    return secretData({ "tls.crt": certificate, "tls.key": key });
+  };
+  expect(flawIn(await made({ notBefore: new Date(NOW_MS + DAY_MS) }))).toBe("it is not valid yet");
+  expect(flawIn(await made({ isClientOnly: true }))).toContain("must allow servers and clients");
 });
 
 /** An authority's certificate for a key that was made elsewhere. */

@@ -1,0 +1,41 @@
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { AUTHORITY_MS, DAY_MS } from "../../../operator/certificates/certificate-life.ts";
+import { copyOf, isCopyOf } from "../../../operator/certificates/given-authority.ts";
+import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
+import { issueCertificate, type IssuedCertificate } from "../../../server/host/issue-certificate.ts";
+import { etcdBinary } from "../../support/etcd-binaries.ts";
+import { mountedSecret } from "../../support/mounted-secret.ts";
+import { clientWith, securedMember } from "../../support/secured-member.ts";
+
+function signed(name: string, issuer?: IssuedCertificate, isAuthority = true): Promise<IssuedCertificate> {
+  const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + AUTHORITY_MS) };
+  return issueCertificate({ subject: `CN=${name}`, hosts: [], isAuthority, issuer, ...dates });
+}
+
+function withChain(own: IssuedCertificate, above: IssuedCertificate): SecretData {
+  return secretData({ "tls.crt": own.certificate + above.certificate, "tls.key": own.key });
+}
+
+test("under an intermediate authority Go and OpenSSL trust a member, which trusts nobody else of the same root", async () => {
+  const root = await signed("company");
+  const department = await signed("department", root);
+  const given = withChain(await signed("cluster", department), department);
+  const authority = await copyOf(given, Date.now());
+  expect(isCopyOf(authority, given)).toBe(true);
+  const { endpoint, secrets } = await securedMember(authority);
+  const read = (secret: SecretData) =>
+    clientWith(endpoint, secret).kv.range({ key: Buffer.from("a") }, { timeoutMs: 3000 });
+
+  const rootOnly = { ...secrets.Connection, ...secretData({ "ca.crt": root.certificate }) };
+  for (const secret of [secrets.Connection, rootOnly]) {
+    const flags = [`--endpoints=${endpoint}`, "--cacert=ca.crt", "--cert=tls.crt", "--key=tls.key"];
+    execFileSync(etcdBinary("etcdctl"), [...flags, "put", "a", "b"], { cwd: mountedSecret(secret) });
+    expect((await read(secret)).count).toBe(1n);
+  }
+
+  for (const issuer of [root, department]) {
+    const stranger = withChain(await signed("root", issuer, false), issuer);
+    await expect(read({ ...secrets.Connection, ...stranger })).rejects.toBeInstanceOf(Error);
+  }
+});
