@@ -5,3 +5,7 @@ export const DAY_MS = 24 * 60 * 60 * 1000;
 export const AUTHORITY_MS = 3650 * DAY_MS;
 /** How long the certificate of a member or a client is good. */
 export const CERTIFICATE_MS = 365 * DAY_MS;
+/** How long a new authority is trusted before it signs: programs learn of it when they start. */
+export const INTRODUCTION_MS = 90 * DAY_MS;
+/** However new the authority is, no certificate gets nearer to its end. */
+export const LATEST_MS = 30 * DAY_MS;

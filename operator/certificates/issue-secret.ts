@@ -15,6 +15,7 @@ import {
   trustedIn,
   type SecretData,
 } from "./secret-data.ts";
+import { signerOf } from "./succession.ts";
 
 /** Clocks of other nodes may be behind. */
 const BEGINS_BEFORE_MS = 60 * 60 * 1000;
@@ -74,13 +75,16 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
     const subject = `${request.subject} ${new Date(nowMs).toISOString()}`;
     return issueCertificate({ ...request, subject, notAfter: new Date(nowMs + AUTHORITY_MS) });
   }
-  const [certificate = "", key = ""] = [secretText(authority, "tls.crt"), secretText(authority, "tls.key")];
-  const endMs = certificateIn(authority)?.validToDate.getTime() ?? Infinity;
-  const notAfter = new Date(Math.min(nowMs + CERTIFICATE_MS, endMs));
+  const signer = signerOf(authority, nowMs);
+  const [certificate = "", key = ""] = [secretText(signer, "tls.crt"), secretText(signer, "tls.key")];
+  const endMs = certificateIn(signer)?.validToDate.getTime() ?? Infinity;
+  // What a predecessor signs must not outlast the trust in it.
+  const fromMs = signer === authority ? nowMs : (inOfficeSinceMs(authority) ?? nowMs);
+  const notAfter = new Date(Math.min(fromMs + CERTIFICATE_MS, endMs));
   const isClientOnly = wanted.purpose !== "Members";
   const issued = await issueCertificate({ ...request, notAfter, isClientOnly, issuer: { certificate, key } });
   // For clients that trust only the root above an intermediate authority.
-  const chain = isClientOnly ? "" : (secretText(authority, CHAIN) ?? "");
+  const chain = isClientOnly ? "" : (secretText(signer, CHAIN) ?? "");
   return { ...issued, certificate: issued.certificate + chain };
 }
 
@@ -95,10 +99,9 @@ function trustedBeside(
   const current = certificateIn(authority);
   const shown = [new X509Certificate(certificate), ...others.flatMap((data) => certificateIn(data) ?? [])];
   const isNew = nowMs < (inOfficeSinceMs(authority) ?? -Infinity) + CERTIFICATE_MS + 2 * BEGINS_BEFORE_MS;
-  const inUse = [former, ...others]
-    .flatMap((data) => trustedIn(data))
-    .filter(
-      (issuer) => issuer.validToDate.getTime() > nowMs && (isNew || shown.some((each) => isIssuedBy(each, issuer))),
-    );
+  const signer = certificateIn(signerOf(authority, nowMs));
+  const inUse = [...[former, ...others].flatMap((data) => trustedIn(data)), ...(signer ? [signer] : [])].filter(
+    (issuer) => issuer.validToDate.getTime() > nowMs && (isNew || shown.some((each) => isIssuedBy(each, issuer))),
+  );
   return [...new Set([...(current ? [current] : []), ...inUse].map((each) => each.toString()))];
 }

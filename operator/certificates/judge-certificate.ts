@@ -1,14 +1,21 @@
-import { createPrivateKey, type X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { signingAlgorithm } from "../../server/host/signing-algorithm.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
-import { CERTIFICATE_MS, DAY_MS } from "./certificate-life.ts";
+import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "./certificate-life.ts";
 import { hostNames } from "./host-name.ts";
-import { certificateIn, inOfficeSinceMs, isIssuedBy, secretText, trustedIn, type SecretData } from "./secret-data.ts";
+import {
+  certificateIn,
+  inOfficeSinceMs,
+  isIssuedBy,
+  keyFlaw,
+  secretText,
+  trustedIn,
+  type SecretData,
+} from "./secret-data.ts";
+import { signerOf } from "./succession.ts";
 
-/** So long a new authority is trusted before anybody shows a certificate of it: programs learn of it when they start. */
-const INTRODUCTION_MS = 90 * DAY_MS;
-/** However new the authority is, no certificate gets nearer to its end. */
-const LATEST_MS = 30 * DAY_MS;
+/** Time for every kubelet to bring a changed Secret to its pods. */
+const DELIVERY_MS = 10 * 60 * 1000;
 
 /** The flaw of a certificate that is good but for hosts that it does not name. */
 export const OTHER_HOSTS = "it is for other hosts";
@@ -41,13 +48,25 @@ export function judgeCertificate(
   if (!certificate) return undefined;
   const isAuthority = wanted.purpose === "Authority";
   const renewalMs = isAuthority ? successionOf(certificate) : renewalOf(certificate, authority);
-  const flaw =
+  const found =
     nowMs >= renewalMs
       ? "it is time to renew it"
       : (keyFlaw(data, certificate) ??
         (isAuthority ? authorityFlaw(data, certificate) : leafFlaw(data, certificate, wanted)));
+  const flaw = found === OTHER_HOSTS && isSignerUnknown(certificate, { authority, nowMs }) ? undefined : found;
   const isWellInformed = isAuthority || (trusts(data, authority) && tells(data, wanted));
   return { flaw, isWellInformed, renewalMs, expiryMs: certificate.validToDate.getTime() };
+}
+
+/** The former authority's key is lost, and some members may not trust the new one yet: new hosts have to wait. */
+function isSignerUnknown(certificate: X509Certificate, { authority, nowMs }: JudgedBy): boolean {
+  const signer = signerOf(authority, nowMs);
+  const issuer = certificateIn(signer);
+  return (
+    issuer !== undefined &&
+    nowMs < (inOfficeSinceMs(signer) ?? -Infinity) + DELIVERY_MS &&
+    !isIssuedBy(certificate, issuer)
+  );
 }
 
 /** After two thirds of its life; later if that would be the first certificate of a new authority. */
@@ -65,15 +84,6 @@ function renewalOf(certificate: X509Certificate, authority: SecretData | undefin
 function successionOf({ validFromDate, validToDate }: X509Certificate): number {
   const [beginMs, endMs] = [validFromDate.getTime(), validToDate.getTime()];
   return Math.max(beginMs + ((endMs - beginMs) * 2) / 3, endMs - CERTIFICATE_MS);
-}
-
-function keyFlaw(data: SecretData | undefined, certificate: X509Certificate): string | undefined {
-  try {
-    const isItsKey = certificate.checkPrivateKey(createPrivateKey(secretText(data, "tls.key") ?? ""));
-    return isItsKey ? undefined : "the key is another certificate's";
-  } catch {
-    return "the key cannot be read";
-  }
 }
 
 function authorityFlaw(data: SecretData | undefined, { ca }: X509Certificate): string | undefined {

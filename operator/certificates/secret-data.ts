@@ -1,4 +1,4 @@
-import { X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { pemCertificates } from "../../server/host/pem-certificates.ts";
 
 /** `data` of a Secret: each value in base64. The keys are those of Secrets of the type `kubernetes.io/tls`, and `ca.crt`. */
@@ -55,6 +55,16 @@ export function certificatesOf(text: string): readonly X509Certificate[] {
 /** Whether that authority has signed it. */
 export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+/** Why the Secret's key is not that certificate's; undefined: it is. */
+export function keyFlaw(data: SecretData | undefined, certificate: X509Certificate): string | undefined {
+  try {
+    const isItsKey = certificate.checkPrivateKey(createPrivateKey(secretText(data, "tls.key") ?? ""));
+    return isItsKey ? undefined : "the key is another certificate's";
+  } catch {
+    return "the key cannot be read";
+  }
 }
 
 function certificateOf(pem: string): X509Certificate | undefined {

@@ -1,5 +1,6 @@
 import { judgeCertificate } from "../certificates/judge-certificate.ts";
 import type { SecretData } from "../certificates/secret-data.ts";
+import { withPredecessor } from "../certificates/succession.ts";
 import { BRIEFLY } from "../kube/api-call.ts";
 import { secretKind } from "../kube/kinds.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
@@ -41,9 +42,10 @@ export async function writeCertificate(
     informers.secrets.remember(await client.mergePatch(secretKind, place, { metadata: { labels } }, BRIEFLY));
     return;
   }
-  const data = hasGivenAuthority(cluster, wanted)
+  const made = hasGivenAuthority(cluster, wanted)
     ? await takenAuthority(world, cluster, wanted)
     : await issuedData(world, cluster, wanted, former);
+  const data = wanted.purpose === "Authority" && former ? withPredecessor(made, former, world.clock.unixMs()) : made;
   if (known) {
     const { resourceVersion } = known.metadata;
     informers.secrets.remember(

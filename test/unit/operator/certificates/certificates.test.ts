@@ -120,7 +120,7 @@ test("a former authority is trusted as long as anybody has a certificate of it, 
   let current = await issue("Members", next, members);
   for (const name of ["a.example", "b.example", "c.example"]) {
     const named = wanted("Members", etcdCluster({ tls: { mode: "Required", names: [name] } }));
-    current = await issueSecret(named, { authority: next, former: current, others, nowMs: NOW_MS });
+    current = await issueSecret(named, { authority: next, former: current, others, nowMs: NOW_MS + DAY_MS });
     expect(certificateIn(current)?.issuer).toBe(certificateIn(next)?.subject);
     expect(trusted(current)).toEqual([fingerprint(next), fingerprint(authority)]);
   }

@@ -1,0 +1,105 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { DAY_MS } from "../../../../operator/certificates/certificate-life.ts";
+import {
+  certificateIn,
+  isIssuedBy,
+  trustedIn,
+  type SecretData,
+} from "../../../../operator/certificates/secret-data.ts";
+import { clusterSecrets } from "../../../support/secured-member.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster } from "./situations.ts";
+
+let simulation: Simulation;
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  await healthyCluster(simulation);
+  await lives({ tls: { mode: "Required" } });
+});
+afterEach(() => simulation.stop());
+
+async function lives(spec: object = {}): Promise<void> {
+  simulation.objects.patch("clusters", "x", { spec });
+  await simulation.untilAtRest("that is all", () => true);
+}
+
+/** Sets the clock, without running the timers of all those days. */
+function after(days: number): Promise<void> {
+  simulation.clock.nowMs += days * DAY_MS;
+  simulation.passTime(0);
+  return lives();
+}
+
+const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
+const secrets = () => ["x-kvorum-members", "x-kvorum-operator", "x-connection"].map(dataOf);
+const hosts = () => certificateIn(dataOf("x-kvorum-members"))?.subjectAltName;
+
+/** Whether the holder of each of these accepts each of them now. */
+function acceptEachOther(held: readonly SecretData[]): boolean {
+  const now = new Date(simulation.clock.nowMs);
+  return held.map(certificateIn).every((shown) => {
+    if (!shown || shown.validToDate < now) return false;
+    return held.every((data) =>
+      trustedIn(data).some((issuer) => issuer.validToDate > now && isIssuedBy(shown, issuer)),
+    );
+  });
+}
+
+const EVENTS = {
+  authority: async (name: string) => {
+    const metadata = { name, namespace: "ns", labels: { "kvorum.io/authority-of": "x" } };
+    simulation.objects.create("secrets", { metadata, data: (await clusterSecrets()).Authority });
+    await lives({ tls: { authoritySecretRef: { name } } });
+  },
+  host: async (name: string) => {
+    await lives({ tls: { names: [name] } });
+    expect(hosts()).toContain(name);
+  },
+  loss: () => {
+    simulation.objects.delete("secrets", "x-connection");
+    return lives();
+  },
+  months: () => after(80),
+};
+const NAMES = ["authority", "host", "loss", "months"] as const;
+
+test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
+  "a member that has missed up to 80 days is never cut off, and the first authority leaves: authority, %s, %s",
+  async (...events) => {
+    const original = certificateIn(dataOf("x-kvorum-authority"))?.toString();
+    await after(200);
+    const replaced: { readonly atMs: number; readonly held: readonly SecretData[] }[] = [];
+    const years = Array.from({ length: 9 }, () => "months" as const);
+    for (const [at, event] of (["authority", ...events, ...years] as const).entries()) {
+      replaced.push({ atMs: simulation.clock.nowMs, held: secrets() });
+      await EVENTS[event](`name-${String(at)}`);
+      const stale = replaced.filter(({ atMs }) => atMs > simulation.clock.nowMs - 81 * DAY_MS);
+      expect(acceptEachOther([...secrets(), ...stale.flatMap(({ held }) => held)]), `after event ${String(at)}`).toBe(
+        true,
+      );
+    }
+    expect(trustedIn(dataOf("x-kvorum-members")).map(String)).not.toContain(original);
+  },
+);
+
+test("when the authority's key is lost, a new host waits until the members can know the next one", async () => {
+  const before = secrets();
+  simulation.objects.delete("secrets", "x-kvorum-authority");
+  await lives({ tls: { names: ["new.example"] } });
+  const told = secrets();
+  expect(acceptEachOther([...before, ...told])).toBe(true);
+  await after(0.01);
+  expect(hosts()).toContain("new.example");
+  expect(acceptEachOther([...told, ...secrets()])).toBe(true);
+});
+
+test("a cluster that slept past every expiry date gets certificates by itself", async () => {
+  await lives({ replicas: 0 });
+  await lives({ paused: true });
+  await after(4000);
+  expect(acceptEachOther(secrets())).toBe(false);
+  await lives({ paused: false, replicas: 3 });
+  expect(acceptEachOther(secrets())).toBe(true);
+  expect(simulation.cluster().status?.readyReplicas).toBe(3);
+});
