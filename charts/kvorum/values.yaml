@@ -55,6 +55,10 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
+certManager:
+  # Allows spec.tls.issuerRef. Anybody who may write an EtcdCluster can then ask any ClusterIssuer for a CA certificate.
+  enabled: false
+
 podMonitor:
   # Needs the CustomResourceDefinitions of the Prometheus operator.
   enabled: false

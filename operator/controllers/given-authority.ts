@@ -1,21 +1,19 @@
 import { copyOf, givenFlaw, isCopyOf } from "../certificates/given-authority.ts";
 import type { SecretData } from "../certificates/secret-data.ts";
 import { keyText } from "../kube/object-key.ts";
+import { authorityRequest, isAnswerTo } from "../resources/authority-request.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { LABELS } from "../types/names.ts";
+import { issuedAuthorityName, LABELS } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { requestAuthority } from "./request-authority.ts";
+import { UnfitAuthorityError } from "./unfit-authority-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** What a user has brought cannot be the cluster's authority. */
-export class UnfitAuthorityError extends Error {
-  override readonly name = "UnfitAuthorityError";
-}
-
-/** Whether the operator signs with an authority that the user has brought. */
+/** Whether the operator signs with an authority that the user has brought, or that an issuer has signed. */
 export function hasGivenAuthority({ spec }: EtcdCluster, { purpose }: Pick<WantedCertificate, "purpose">): boolean {
-  return purpose === "Authority" && spec.tls?.authoritySecretRef !== undefined;
+  return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;
 }
 
 /** Whether the cluster's authority is what the user has brought last. */
@@ -26,12 +24,14 @@ export function isGivenAuthority(world: Caches, cluster: EtcdCluster, own: Secre
 
 /** What the Secret with the cluster's authority should have; throws if that is not to be had. */
 export async function takenAuthority(
-  world: Caches,
+  world: ControllerWorld,
   cluster: EtcdCluster,
   wanted: WantedCertificate,
 ): Promise<Readonly<Record<string, string>>> {
+  const request = authorityRequest(cluster);
+  if (request) await requestAuthority(world, cluster, request);
   const given = givenAuthority(world, cluster);
-  const secret = `Secret ${cluster.spec.tls?.authoritySecretRef?.name ?? ""}`;
+  const secret = `Secret ${givenName(cluster)}`;
   if (!given) {
     const label = `${LABELS.authorityOf}=${cluster.metadata.name}`;
     throw new UnfitAuthorityError(`${secret} is not there, or has not the label ${label}`);
@@ -43,8 +43,14 @@ export async function takenAuthority(
 }
 
 /** Only a Secret that names the cluster: who may write an EtcdCluster need not be allowed to sign with every key beside it. */
-function givenAuthority({ informers }: Caches, { metadata, spec }: EtcdCluster): SecretData | undefined {
-  const { name = "" } = spec.tls?.authoritySecretRef ?? {};
-  const secret = informers.authorities.get(keyText({ namespace: metadata.namespace, name }));
-  return secret?.metadata.labels?.[LABELS.authorityOf] === metadata.name ? secret.data : undefined;
+function givenAuthority({ informers }: Caches, cluster: EtcdCluster): SecretData | undefined {
+  const { name, namespace } = cluster.metadata;
+  const secret = informers.authorities.get(keyText({ namespace, name: givenName(cluster) }));
+  if (secret?.metadata.labels?.[LABELS.authorityOf] !== name) return undefined;
+  const request = authorityRequest(cluster);
+  return !request || isAnswerTo(request, secret.metadata.annotations) ? secret.data : undefined;
+}
+
+function givenName({ metadata, spec }: EtcdCluster): string {
+  return spec.tls?.authoritySecretRef?.name ?? issuedAuthorityName(metadata.name);
 }

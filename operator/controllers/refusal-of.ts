@@ -2,7 +2,7 @@ import { isFault, KubeError } from "../kube/kube-error.ts";
 import type { Refusal } from "../plan/refusal.ts";
 import type { Step } from "../plan/step.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
-import { UnfitAuthorityError } from "./given-authority.ts";
+import { UnfitAuthorityError } from "./unfit-authority-error.ts";
 
 /** As much of the API server's words as a condition can bear. */
 const WORDS_MAX = 600;

@@ -84,6 +84,11 @@ export function certificateSecretName(cluster: string, purpose: CertificatePurpo
   return purpose === "Connection" ? `${cluster}-connection` : `${memberObjectName(cluster)}-${purpose.toLowerCase()}`;
 }
 
+/** Name of the Certificate that asks cert-manager for a cluster's authority, and of the Secret that it fills. */
+export function issuedAuthorityName(cluster: string): string {
+  return `${memberObjectName(cluster)}-issued`;
+}
+
 /** Name of the headless Service: every pod, ready or not, under a name of its own. */
 export function peerServiceName(cluster: string): string {
   return `${cluster}-peers`;

@@ -1,4 +1,4 @@
-import { referenceTo } from "./reference.ts";
+import { NAME_REFERENCE, referenceTo } from "./reference.ts";
 import type { FromSchema, Schema } from "./schema.ts";
 
 const MODE = {
@@ -23,6 +23,27 @@ export const TLS = {
     authoritySecretRef: referenceTo(
       "A Secret with an authority of yours, in tls.crt and tls.key, from which the operator makes the certificates instead of one of its own. It needs the label kvorum.io/authority-of with the name of this EtcdCluster.",
     ),
+    issuerRef: {
+      type: "object",
+      description:
+        "An issuer of cert-manager that signs the cluster's authority. It must be able to issue CA certificates, and the operator's chart needs certManager.enabled.",
+      required: ["name"],
+      properties: {
+        name: { ...NAME_REFERENCE.properties.name, description: "Name of the issuer." },
+        kind: {
+          type: "string",
+          description: "Issuer if left out; ClusterIssuer, or the kind of an external issuer.",
+          minLength: 1,
+          maxLength: 63,
+        },
+        group: {
+          type: "string",
+          description: "API group of an external issuer; cert-manager.io if left out.",
+          minLength: 1,
+          maxLength: 253,
+        },
+      },
+    },
     names: {
       type: "array",
       description:
@@ -41,6 +62,12 @@ export const TLS = {
       },
     },
   },
+  "x-kubernetes-validations": [
+    {
+      rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)",
+      message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both",
+    },
+  ],
 } as const satisfies Schema;
 
 /** `status.tls.mode`: the same, of all members now. */

@@ -34,6 +34,7 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
   ["no definitions", ["crds.install=false"], /^(?![^]*CustomResourceDefinition)/],
   ["an account of one's own", ["serviceAccount.create=false,serviceAccount.name=mine"], /serviceAccountName: mine\n/],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
+  ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
   ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],
   [
     "arguments and environment",

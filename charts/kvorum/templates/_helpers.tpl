@@ -86,3 +86,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   resources: [events]
   verbs: [list, create, patch]
 {{- end -}}
+
+{{- define "kvorum.allRules" -}}
+{{ include "kvorum.rules" . }}
+{{- if .Values.certManager.enabled }}
+- apiGroups: [cert-manager.io]
+  resources: [certificates]
+  verbs: [get, create, patch]
+{{- end }}
+{{- end -}}

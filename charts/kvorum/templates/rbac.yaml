@@ -12,7 +12,7 @@ metadata:
   labels:
     {{- include "kvorum.labels" $ | nindent 4 }}
 rules:
-  {{- include "kvorum.rules" $ | nindent 2 }}
+  {{- include "kvorum.allRules" $ | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -39,7 +39,7 @@ metadata:
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
 rules:
-  {{- include "kvorum.rules" . | nindent 2 }}
+  {{- include "kvorum.allRules" . | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -576,6 +576,29 @@ spec:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                       description: A Secret with an authority of yours, in tls.crt and tls.key, from which the operator makes the certificates instead of one of its own. It needs the label kvorum.io/authority-of with the name of this EtcdCluster.
+                    issuerRef:
+                      type: object
+                      description: An issuer of cert-manager that signs the cluster's authority. It must be able to issue CA certificates, and the operator's chart needs certManager.enabled.
+                      required:
+                        - name
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the issuer.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                        kind:
+                          type: string
+                          description: Issuer if left out; ClusterIssuer, or the kind of an external issuer.
+                          minLength: 1
+                          maxLength: 63
+                        group:
+                          type: string
+                          description: API group of an external issuer; cert-manager.io if left out.
+                          minLength: 1
+                          maxLength: 253
                     names:
                       type: array
                       description: "More DNS names and addresses under which clients reach the members, for their certificate: those of a load balancer, for instance."
@@ -587,6 +610,9 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches('^([*][.])?([0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?[.])*[0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?$') || self.matches('^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*$')
                             message: must be a DNS name, *.DOMAIN or an IP address, without scheme and port
+                  x-kubernetes-validations:
+                    - rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)"
+                      message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both"
                 auth:
                   type: object
                   description: "Whether members ask who calls. A client is the user whose name its certificate has: EtcdUsers make users with their certificates. Left out, the operator leaves authentication as it is."

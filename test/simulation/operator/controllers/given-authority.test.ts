@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
 import { certificateIn, trustedIn, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -22,11 +23,11 @@ async function lives(spec: object): Promise<void> {
 }
 
 /** Makes the Secret mine, as a user does; returns which authority is in it. */
-async function bring(labels: Readonly<Record<string, string>>): Promise<string | undefined> {
+async function bring(labels: Readonly<Record<string, string>>, more: object = {}): Promise<string | undefined> {
   const [wanted] = clusterCertificates(etcdCluster({}, "elsewhere"));
   if (!wanted) throw new Error("a cluster has an authority");
   const data = await issueSecret(wanted, { authority: undefined, former: undefined, nowMs: Date.now() });
-  simulation.objects.create("secrets", { metadata: { name: "mine", namespace: "ns", labels }, data });
+  simulation.objects.create("secrets", { metadata: { name: "mine", namespace: "ns", labels, ...more }, data });
   return certificateIn(data)?.fingerprint256;
 }
 
@@ -54,4 +55,45 @@ test("a cluster goes over to another authority without a restart: all trust both
   for (const purpose of ["members", "operator"])
     expect(trustedIn(dataOf(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority, former]);
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
+});
+
+const ISSUED = "x-kvorum-issued";
+const BY_ISSUER = { mode: "Required", issuerRef: { name: "company" } } as const;
+
+/** Fills the Secret as cert-manager does; the scenario `issuer` runs the real one. */
+function issue(uid: string): Promise<string | undefined> {
+  const annotations = {
+    "cert-manager.io/common-name": `Kvorum ${uid}`,
+    "cert-manager.io/issuer-name": "company",
+    "cert-manager.io/issuer-kind": "Issuer",
+    "cert-manager.io/issuer-group": "cert-manager.io",
+  };
+  return bring({ "kvorum.io/authority-of": "x" }, { name: ISSUED, annotations });
+}
+
+test("an issuer is asked for an authority, and one that was left by a former cluster is not taken", async () => {
+  await issue("former");
+  await lives({ tls: BY_ISSUER });
+  expect(told()).toContain("Issuer company has not signed the cluster's authority yet");
+  simulation.objects.delete("secrets", ISSUED);
+  const authority = await issue(simulation.cluster().metadata.uid);
+  await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  expect(trustedIn(dataOf("members")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
+  await lives({ tls: { issuerRef: { name: "next" } } });
+  expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
+});
+
+test("cert-manager is not sent to overwrite somebody else's Secret", async () => {
+  await bring({}, { name: ISSUED });
+  await lives({ tls: BY_ISSUER });
+  expect(told()).toContain(`Secret ${ISSUED} exists already`);
+  expect(simulation.objects.list("certificates")).toEqual([]);
+});
+
+test("without cert-manager the status says so, and the cluster is still looked after", async () => {
+  simulation.kube.refuse = ({ kind }) =>
+    kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
+  await lives({ tls: BY_ISSUER, replicas: 5 });
+  expect(told()).toContain("needs cert-manager");
+  expect(simulation.cluster().status?.voters).toBe(5);
 });

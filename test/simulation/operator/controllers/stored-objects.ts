@@ -20,6 +20,7 @@ export const RESOURCES = {
   configMaps: "v1/configmaps",
   serviceAccounts: "v1/serviceaccounts",
   secrets: "v1/secrets",
+  certificates: "cert-manager.io/v1/certificates",
   networkPolicies: "networking.k8s.io/v1/networkpolicies",
   disruptionBudgets: "policy/v1/poddisruptionbudgets",
 } as const;
