@@ -62,8 +62,8 @@ function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waitin
 }
 
 /** Of a process whose peer port says that it runs. */
-function runningProcess({ memberId, etcdClusterId }: Identity, health: MemberHealth): Process {
-  if (health.kind === "Running") return health;
+function runningProcess({ memberId, etcdClusterId, plainConnections }: Identity, health: MemberHealth): Process {
+  if (health.kind === "Running") return { ...health, ...(plainConnections !== undefined && { plainConnections }) };
   const id = memberId === undefined ? {} : { memberId };
   // It does not serve clients (yet).
   if (health.kind === "Unreachable") return { kind: "Starting", ...id, message: health.message };

@@ -21,6 +21,7 @@ export interface Identity {
   /** With a Foreign volume whose member could go on: what it belongs to. */
   readonly formerClusterUid?: string;
   readonly message?: string;
+  readonly plainConnections?: number;
 }
 
 /** What asking a pod gave. `Unreachable` also stands for an answer that no member of Kvorum gives. */
@@ -77,8 +78,18 @@ function statusText(status: number): string {
 }
 
 function parseIdentity(text: string): Identity | undefined {
-  const { podName, podUid, clusterUid, phase, volume, memberId, etcdClusterId, formerClusterUid, message } =
-    record(text);
+  const {
+    podName,
+    podUid,
+    clusterUid,
+    phase,
+    volume,
+    memberId,
+    etcdClusterId,
+    formerClusterUid,
+    message,
+    plainConnections,
+  } = record(text);
   const isWhole = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!isWhole || !isOneOf(PHASES, phase) || !isOneOf(VOLUMES, volume)) return undefined;
   return {
@@ -91,6 +102,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof etcdClusterId === "string" && { etcdClusterId }),
     ...(typeof formerClusterUid === "string" && { formerClusterUid }),
     ...(typeof message === "string" && { message }),
+    ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
   };
 }
 

@@ -62,7 +62,10 @@ export function clusterStatus(
     ...(etcdVersion !== undefined && { etcdVersion }),
     ...(wanted.isRestricted && { restricted: true }),
     endpoints: endpointsOf(cluster, wanted),
-    tls: writtenTls(wanted.tls),
+    tls: {
+      ...writtenTls(wanted.tls),
+      ...plainClients(observation, refreshesNumbers ? undefined : before.tls?.plainConnections),
+    },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
     members: refreshesNumbers ? table : withOldNumbers(table, before.members),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
@@ -89,6 +92,13 @@ function endpointsOf(
   const hasTls = tls.mode === "Required";
   const external = outside.map(({ host, port }) => hostUrl(host, port, hasTls));
   return { client: clientUrl(metadata, hasTls), ...(external.length > 0 && { external: external.join(",") }) };
+}
+
+/** `kept` stays in place of a count that has only moved, but an old zero never hides a client. */
+function plainClients({ cluster, pods }: Observation, kept = 0): { readonly plainConnections?: number } {
+  const counts = pods.flatMap(({ process }) => (process.kind === "Running" ? (process.plainConnections ?? []) : []));
+  if (cluster.tls.mode !== "Optional" || pods.length === 0 || counts.length < pods.length) return {};
+  return { plainConnections: kept > 0 ? kept : counts.reduce((sum, count) => sum + count, 0) };
 }
 
 function writtenTls({ mode, renewalMs, expiryMs }: ObservedTls): NonNullable<EtcdClusterStatus["tls"]> {

@@ -126,6 +126,9 @@ export const ETCD_CLUSTER_STATUS = {
       required: ["mode"],
       properties: {
         mode: TLS_MODE_NOW,
+        plainConnections: counter(
+          "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered.",
+        ),
         renewalAt: time("When the next of the certificates is renewed, all by itself."),
         expiresAt: time("When the first of them expires if it is not."),
       },

@@ -18,6 +18,8 @@ export interface RunningMember {
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
+  /** Clients without TLS at a port that takes both; earlier releases do not say. */
+  readonly plainConnections?: number;
   /** Alarms and the lack of a leader, in the member's words; why the health check failed comes last. */
   readonly errors: readonly string[];
 }

@@ -129,7 +129,7 @@ async function superviseMember(
     logHome.serve(
       memberAnswer({
         etcdVersion: config.compatibility.version,
-        identity: () => identityAnswer(taker, run.standing),
+        identity: () => ({ ...identityAnswer(taker, run.standing), plainConnections: clientPort.plainConnections }),
         isSigned: (permit) => key.hasSigned(permit),
         offer: (permit) => run.offer(permit),
       }),

@@ -19,6 +19,7 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { ConnectionThreads } from "../relay/connection-threads.ts";
 import type { BoundMethod } from "../rpc/service.ts";
+import { isSecure } from "../rpc/tls-peer.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
 import { clientAccounts } from "./client-accounts.ts";
 import { logRejection } from "./client-rejections.ts";
@@ -77,6 +78,7 @@ export class ClientPort {
   readonly #urls: ServerUrl[] = [];
   #early: (() => void)[] | undefined = [];
   #earlyProbes: (() => void)[] | undefined = [];
+  #plainConnections = 0;
   #threads: ConnectionThreads | undefined;
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
@@ -91,6 +93,11 @@ export class ClientPort {
     this.#share = new ConnectionShare(clientConnections, () => {
       logger.warn("too many connections of clients; new ones are refused", { limit: clientConnections });
     });
+  }
+
+  /** Open connections without TLS at the URLs that take both. */
+  get plainConnections(): number {
+    return this.#plainConnections;
   }
 
   /** Binds all of them; rejects with the URL that cannot be had. */
@@ -191,21 +198,23 @@ export class ClientPort {
 
   async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: Served): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
+    const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
     const protocols: Protocols = {
       guard: this.#guard,
       share: this.#share,
       http1: (socket) => {
+        if (security === "both") this.#countIfPlain(socket);
         if (http === "none") socket.destroy();
         else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http1"));
       },
       http2: (socket: Socket) => {
+        if (security === "both") this.#countIfPlain(socket);
         if (grpc) this.#whenStarted("all", () => this.#serveGrpc(socket));
         else if (http === "none") socket.destroy();
         else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http2"));
       },
       onRejected: logRejection(this.#logger),
     };
-    const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
     const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
       alsoPlain: security === "both",
       handOver: grpc && "host" in url ? this.#threads?.handOver(protocols, security) : undefined,
@@ -219,6 +228,12 @@ export class ClientPort {
     }
     this.#listeners.push(listener);
     this.#urls.push(...urls);
+  }
+
+  #countIfPlain(socket: Socket): void {
+    if (socket.destroyed || isSecure(socket)) return;
+    this.#plainConnections++;
+    socket.once("close", () => this.#plainConnections--);
   }
 
   #serveGrpc(socket: Socket): void {

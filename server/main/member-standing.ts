@@ -29,6 +29,8 @@ export interface IdentityAnswer extends Pod {
   /** With a Foreign volume that could be adopted: the EtcdCluster that has left it. */
   readonly formerClusterUid?: string;
   readonly message?: string;
+  /** Clients that would be cut off if TLS were required. */
+  readonly plainConnections?: number;
 }
 
 /** Who this pod is, whose its volume is, and what it waits for. */

@@ -910,6 +910,10 @@ spec:
                         - Optional
                         - Required
                       description: "How clients reach every member now: without TLS as long as one takes none with it, and with TLS alone while one asks for it."
+                    plainConnections:
+                      type: integer
+                      format: int64
+                      description: "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered."
                     renewalAt:
                       type: string
                       format: date-time
