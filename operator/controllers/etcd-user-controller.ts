@@ -36,6 +36,7 @@ const REFUSALS: ReadonlySet<UserReason> = new Set([
   "UserExists",
   "SecretExists",
   "ChangeRefused",
+  "Drifted",
 ]);
 
 /** Makes the user, the role and the certificate of each EtcdUser, and sees to it that they stay as they are. */

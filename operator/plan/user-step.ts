@@ -89,16 +89,20 @@ function accountStep({ user, cluster, wanted, account, hasSecret }: UserObservat
     return wait("UserExists", `etcd has a user ${name} that no EtcdUser has made: ${remedy}`);
   }
   const changes = accountChanges(wanted, account);
+  if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
+    const message = `user ${name} or its role was changed in etcd: change it back, or write spec.drift: Repair`;
+    return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isSettled: false };
+  }
   // A further role may not be there for long, and certificates have to be renewed all the same.
   const isUsable = changes.every((change) => change.kind === "GiveRole" && change.role !== wanted.roles[0]);
   if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isSettled: false };
   return changes.length > 0 ? { kind: "Change", changes, isRepair: wasReady } : undefined;
 }
 
-/** Whether all was as the spec of now says. */
+/** Whether all was as the spec of now says, until somebody else changed it. */
 function isSettled({ metadata, status }: EtcdUser): boolean {
   const ready = findCondition(status?.conditions, "Ready");
-  return ready?.status === "True" && ready.observedGeneration === metadata.generation;
+  return (ready?.status === "True" || ready?.reason === "Drifted") && ready.observedGeneration === metadata.generation;
 }
 
 function wait(reason: UserReason, message: string): UserStep {

@@ -70,6 +70,12 @@ export const ETCD_USER_SPEC = {
         },
       ],
     },
+    drift: {
+      type: "string",
+      description:
+        "What happens when the user's roles or permissions are changed in etcd. Repair, if left out: the change is undone. Report: it stays until this spec changes, and the user is not Ready.",
+      enum: ["Repair", "Report"],
+    },
     permissions: {
       type: "array",
       description:

@@ -15,6 +15,7 @@ export const USER_REASONS = {
   TlsRequired: "the cluster's members do not all take clients with a certificate",
   ClusterUnavailable: "no member of the cluster could be asked",
   ChangeRefused: "etcd refuses a change of the user or its role; it is tried again",
+  Drifted: "the user or its role was changed in etcd, and spec.drift says to leave it so",
   Deleting: "the user is being deleted",
 } as const;
 

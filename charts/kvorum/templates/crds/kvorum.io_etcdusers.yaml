@@ -64,6 +64,12 @@ spec:
                       message: name must be letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db
                     - rule: "!self.startsWith('member of ')"
                       message: "by that name members know each other: write another one"
+                drift:
+                  type: string
+                  description: "What happens when the user's roles or permissions are changed in etcd. Repair, if left out: the change is undone. Report: it stays until this spec changes, and the user is not Ready."
+                  enum:
+                    - Repair
+                    - Report
                 permissions:
                   type: array
                   description: What the user may do. The operator puts exactly this into a role of the user's own; without any the user may do nothing but what its other roles allow.

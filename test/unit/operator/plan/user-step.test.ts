@@ -180,3 +180,15 @@ test("of several EtcdUsers with one user it belongs to the one that it was made 
   const owner = namesake("c", "2026-03-01T00:00:00Z", { user: "u" });
   expect(firstUser([young, old, owner])).toBe(owner);
 });
+
+test("drift that is only to be reported stays until the spec changes, and certificates are still renewed", () => {
+  const ready: EtcdUser = { ...made(true), spec: { ...made().spec, drift: "Report" } };
+  const account = { ...WHOLE, permissions: [SHOP] };
+  const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };
+  for (const each of [ready, user]) expect(tell(seen({ user: each, account }))).toBe("Wait Drifted");
+  expect(userStep(seen({ user, account, hasSecret: false })).kind).toBe("WriteSecret");
+  expect(userStep(seen({ user, account: { trouble: "no leader" } })).kind).toBe("LookAgain");
+  expect(userStep(seen({ user })).kind).toBe("None");
+  const edited = { ...user, metadata: { ...user.metadata, generation: 7 } };
+  expect(userStep(seen({ user: edited, account })).kind).toBe("Change");
+});
