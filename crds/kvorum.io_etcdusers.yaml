@@ -61,6 +61,12 @@ spec:
                       message: name must be letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db
                     - rule: "!self.startsWith('member of ')"
                       message: "by that name members know each other: write another one"
+                login:
+                  type: string
+                  description: "Certificate, if left out: the certificate names the user. Password: the Secret also has username and password, and its certificate names nobody, as clients of the JSON gateway need it."
+                  enum:
+                    - Certificate
+                    - Password
                 drift:
                   type: string
                   description: "What happens when the user's roles or permissions are changed in etcd. Repair, if left out: the change is undone. Report: it stays until this spec changes, and the user is not Ready."
@@ -138,6 +144,8 @@ spec:
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef && has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)
                   message: "clusterRef and name of an EtcdUser cannot change: write another EtcdUser, and delete this one"
+                - rule: (has(self.login) && self.login == 'Password') == (has(oldSelf.login) && oldSelf.login == 'Password')
+                  message: "login cannot change, because etcd decides it when a user is made: write another EtcdUser"
             status:
               type: object
               description: What has become of the user.

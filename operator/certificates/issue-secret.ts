@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { issueCertificate, type IssuedCertificate } from "../../server/host/issue-certificate.ts";
-import type { WantedCertificate } from "../resources/cluster-certificates.ts";
+import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
 import { AUTHORITY_MS, CERTIFICATE_MS } from "./certificate-life.ts";
 import { hostNames } from "./host-name.ts";
 import { judgeCertificate, namesIn, OTHER_HOSTS } from "./judge-certificate.ts";
@@ -65,7 +65,7 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
   const { authority, nowMs } = options;
   const isAuthority = wanted.purpose === "Authority";
   const request = {
-    subject: `CN=${wanted.commonName}`,
+    subject: subjectOf(wanted),
     hosts: hostNames([...wanted.hosts, ...formerHosts(wanted, options)]),
     isAuthority,
     notBefore: new Date(nowMs - BEGINS_BEFORE_MS),

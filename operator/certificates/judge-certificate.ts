@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { signingAlgorithm } from "../../server/host/signing-algorithm.ts";
-import type { WantedCertificate } from "../resources/cluster-certificates.ts";
+import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
 import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "./certificate-life.ts";
 import { hostNames } from "./host-name.ts";
 import {
@@ -94,14 +94,14 @@ function authorityFlaw(data: SecretData | undefined, { ca }: X509Certificate): s
 function leafFlaw(
   data: SecretData | undefined,
   certificate: X509Certificate,
-  { commonName, hosts }: WantedCertificate,
+  wanted: WantedCertificate,
 ): string | undefined {
   const isVouchedFor = trustedIn(data).some((issuer) => isIssuedBy(certificate, issuer));
   if (!isVouchedFor) return "no authority that it names has signed it";
-  if (certificate.subject !== `CN=${commonName}`) return "it is for another name";
+  if (certificate.subject !== subjectOf(wanted)) return "it is for another name";
   // Names that are no longer wanted go with its renewal: nodes and their addresses come and go.
   const named = new Set(namesIn(certificate));
-  return hostNames(hosts).every((host) => named.has(host)) ? undefined : OTHER_HOSTS;
+  return hostNames(wanted.hosts).every((host) => named.has(host)) ? undefined : OTHER_HOSTS;
 }
 
 function trusts(data: SecretData | undefined, authority: SecretData | undefined): boolean {

@@ -1,5 +1,5 @@
 import { failpoint } from "../config/failpoint.ts";
-import type { EtcdFailureKind } from "../etcd/etcd-failure.ts";
+import type { EtcdFailure, EtcdFailureKind } from "../etcd/etcd-failure.ts";
 import { userKind } from "../kube/kvorum-kinds.ts";
 import { patchStatus } from "../kube/patch-status.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
@@ -17,10 +17,10 @@ import type { UserReason } from "../types/user-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
 import { RecentAnswers } from "./recent-answers.ts";
-import { changeUser, lookAtAccount } from "./user-account.ts";
+import { changeUser, lookAtAccount, setPassword } from "./user-account.ts";
 import { observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
-import { hasAuthority, writeUserSecret } from "./user-secret.ts";
+import { hasAuthority, passwordOf, writeUserSecret } from "./user-secret.ts";
 
 /** What a user waits for usually changes with an event; this is for what is changed in etcd. */
 const LOOK_AGAIN_MS = 30_000;
@@ -83,11 +83,26 @@ export class EtcdUserController {
       case "WriteSecret":
         if (step.isSettled) this.#see(user, cluster);
         return this.#writeSecret(user, cluster);
+      case "SetPassword":
+        return this.#setPassword(user, cluster);
       case "None":
         this.#see(user, cluster);
         await this.#say(user, "UserReady", readyText(user, cluster));
         return { requeueAfterMs: DRIFT_MS };
     }
+  }
+
+  async #setPassword(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
+    const password = passwordOf(this.#world, user);
+    const set = await setPassword(this.#world, user, cluster, password);
+    if (!set.ok) return this.#fail(user, set.failure);
+    // The Secret may have changed meanwhile.
+    if (password === passwordOf(this.#world, user)) this.#see(user, cluster);
+    return { requeueAfterMs: 0 };
+  }
+
+  #fail(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
+    return this.#refuse(user, UNAVAILABLE.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
   }
 
   async #latch(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
@@ -105,10 +120,7 @@ export class EtcdUserController {
   ): Promise<WorkResult> {
     const changed = await changeUser(this.#world, user, cluster, changes);
     await failpoint("after-change-user");
-    if (!changed.ok) {
-      const reason = UNAVAILABLE.has(changed.failure.kind) ? "ClusterUnavailable" : "ChangeRefused";
-      return this.#refuse(user, reason, changed.failure.message);
-    }
+    if (!changed.ok) return this.#fail(user, changed.failure);
     const what = wordsOf(changes);
     if (isRepair) this.#emit(user, "UserRepaired", `user ${userName(user)} had been changed by somebody else: ${what}`);
     return { requeueAfterMs: AFTER_CHANGE_MS };
@@ -147,12 +159,13 @@ export class EtcdUserController {
 
   #wasSeen(user: EtcdUser, cluster: EtcdCluster): boolean {
     const nowMs = this.#world.clock.monotonicMs();
-    return isLatched(user, cluster) && this.#seen.of(user.metadata.uid, nowMs) === stateOf(user, cluster);
+    return isLatched(user, cluster) && this.#seen.of(user.metadata.uid, nowMs) === stateOf(this.#world, user, cluster);
   }
 
   #see(user: EtcdUser, cluster: EtcdCluster): void {
     const { uid } = user.metadata;
-    if (!this.#wasSeen(user, cluster)) this.#seen.note(uid, stateOf(user, cluster), this.#world.clock.monotonicMs());
+    if (!this.#wasSeen(user, cluster))
+      this.#seen.note(uid, stateOf(this.#world, user, cluster), this.#world.clock.monotonicMs());
   }
 
   #emit(regarding: EtcdUser, reason: EventReason, note: string): void {
@@ -189,7 +202,7 @@ const WORDS = {
   DeleteRole: "",
 } as const;
 
-/** Another spec is another user, and after a restore in place the cluster has other ones. */
-function stateOf({ metadata }: EtcdUser, { metadata: { uid }, status }: EtcdCluster): string {
-  return [metadata.generation, uid, status?.clusterID].join(" ");
+/** Another spec or password is another user, and after a restore in place the cluster has other ones. */
+function stateOf(world: ControllerWorld, user: EtcdUser, { metadata: { uid }, status }: EtcdCluster): string {
+  return [user.metadata.generation, uid, status?.clusterID, passwordOf(world, user)].join(" ");
 }

@@ -1,6 +1,7 @@
 import { changeAccount, readAccount, type AccountNames } from "../etcd/accounts.ts";
 import { failed, type EtcdResult } from "../etcd/etcd-failure.ts";
 import type { MemberClients } from "../etcd/endpoint-clients.ts";
+import { ensurePassword } from "../etcd/password.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../types/user-account.ts";
@@ -32,8 +33,21 @@ export function changeUser(
   return withCluster(world, cluster, (client) => changeAccount(client, namesOf(user), changes));
 }
 
+/** Makes the password in etcd be that one. */
+export function setPassword(
+  world: ControllerWorld,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+  password: string,
+): Promise<EtcdResult<void>> {
+  if (!world.isLeader()) throw new StepError("this operator does not lead any more");
+  // etcd would take it, and let everybody in.
+  if (password === "") throw new StepError(`Secret ${user.metadata.name} has just lost its password`);
+  return withCluster(world, cluster, (client) => ensurePassword(client, userName(user), password));
+}
+
 function namesOf(user: EtcdUser): AccountNames {
-  return { user: userName(user), role: userRole(user.metadata.name) };
+  return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
 }
 
 /** Those that are ready are asked first. */

@@ -1,6 +1,8 @@
 import { judgeCertificate } from "../certificates/judge-certificate.ts";
-import { certificateIn, isIssuedBy, trustedIn } from "../certificates/secret-data.ts";
+import { certificateIn, isIssuedBy, secretText, trustedIn } from "../certificates/secret-data.ts";
+import { newPassword } from "../etcd/password.ts";
 import { keyOf } from "../kube/object-key.ts";
+import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import { userCertificate } from "../resources/user-certificate.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
@@ -15,7 +17,7 @@ type Caches = Pick<ControllerWorld, "informers" | "clock">;
 export function hasUserSecret(world: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
   const secret = secretOf(world, user);
   const authority = certificateData(world, cluster, "Authority");
-  const judged = judgeCertificate(secret?.data, userCertificate(user, cluster), {
+  const judged = judgeCertificate(secret?.data, wantedSecret(world, user, cluster), {
     authority,
     nowMs: world.clock.unixMs(),
   });
@@ -32,7 +34,17 @@ export function writeUserSecret(world: ControllerWorld, user: EtcdUser, cluster:
   const known = secretOf(world, user);
   // Whom an authority has signed that is trusted no more must not trust it either.
   const former = isTaken(world, cluster, known) ? known?.data : undefined;
-  return writeCertificate(world, cluster, userCertificate(user, cluster), { owner: user, known, former });
+  return writeCertificate(world, cluster, wantedSecret(world, user, cluster), { owner: user, known, former });
+}
+
+/** The password in a user's Secret; empty if there is none. */
+export function passwordOf(world: Caches, user: EtcdUser): string {
+  return secretText(secretOf(world, user)?.data, "password") ?? "";
+}
+
+function wantedSecret(world: Caches, user: EtcdUser, cluster: EtcdCluster): WantedCertificate {
+  const password = user.spec.login === "Password" ? passwordOf(world, user) || newPassword() : undefined;
+  return userCertificate(user, cluster, password);
 }
 
 function secretOf({ informers }: Caches, user: EtcdUser): StoredSecret | undefined {

@@ -2,11 +2,14 @@ import type { Client } from "../../server/client/client.ts";
 import type { AccountChange, KeyPermission, UserAccount } from "../types/user-account.ts";
 import { AUTH_TIMEOUT_MS } from "./authentication.ts";
 import { resultOf, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
+import { newPassword } from "./password.ts";
 
 /** Names of a user and of the role of its own. */
 export interface AccountNames {
   readonly user: string;
   readonly role: string;
+  /** Whether the user is made as one that can have a password. */
+  readonly hasPassword?: boolean;
 }
 
 /** In the order of etcd's Permission.Type. */
@@ -53,7 +56,11 @@ interface ChangeCall {
   readonly doneBefore?: EtcdFailureKind;
 }
 
-function callFor({ auth }: Client, { user, role }: AccountNames, change: AccountChange): ChangeCall {
+function callFor(
+  { auth }: Client,
+  { user, role, hasPassword = false }: AccountNames,
+  change: AccountChange,
+): ChangeCall {
   switch (change.kind) {
     case "AddRole":
       return { doing: `making role ${role}`, call: auth.roleAdd({ name: role }, OPTIONS), doneBefore: "Conflict" };
@@ -67,7 +74,9 @@ function callFor({ auth }: Client, { user, role }: AccountNames, change: Account
       return { doing: `changing role ${role}`, call, doneBefore: "NotFound" };
     }
     case "AddUser": {
-      const call = auth.userAdd({ name: user, options: { noPassword: true } }, OPTIONS);
+      // Nobody knows this one; the Secret's takes its place.
+      const login = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
+      const call = auth.userAdd({ name: user, ...login }, OPTIONS);
       return { doing: `making user ${user}`, call, doneBefore: "Conflict" };
     }
     case "GiveRole":

@@ -34,14 +34,19 @@ export type UserStep =
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
   /** `isSettled`: nothing else is to be done. */
   | { readonly kind: "WriteSecret"; readonly isSettled: boolean }
+  /** All else is as wanted: see to it that etcd has the password of the Secret. */
+  | { readonly kind: "SetPassword" }
   | { readonly kind: "None" };
 
 /** What the operator does next for an EtcdUser. */
 export function userStep(observation: UserObservation): UserStep {
-  const secretStep = observation.hasSecret
-    ? ({ kind: "None" } as const)
-    : ({ kind: "WriteSecret", isSettled: true } as const);
-  return refusal(observation) ?? accountStep(observation) ?? secretStep;
+  return refusal(observation) ?? accountStep(observation) ?? secretStep(observation);
+}
+
+function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
+  const hasPassword = user.spec.login === "Password";
+  if (!hasSecret) return { kind: "WriteSecret", isSettled: !hasPassword };
+  return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
 }
 
 /** Whether the user in etcd was made for this EtcdUser, in this cluster. */

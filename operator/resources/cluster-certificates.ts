@@ -9,10 +9,17 @@ export interface WantedCertificate {
   readonly secret: string;
   /** With authentication on, a client is the user of this name. */
   readonly commonName: string;
+  /** The name is not written as a common name, so the certificate is no login. */
+  readonly isAnonymous?: boolean;
   /** Names and addresses of whoever shows it; none for one who only calls. */
   readonly hosts: readonly string[];
   /** What the Secret tells beside the certificate. */
   readonly facts: Readonly<Record<string, string>>;
+}
+
+/** The distinguished name in a certificate. */
+export function subjectOf({ commonName, isAnonymous = false }: WantedCertificate): string {
+  return `${isAnonymous ? "OU" : "CN"}=${commonName}`;
 }
 
 /** The domain of a Kubernetes cluster that was given no other. */

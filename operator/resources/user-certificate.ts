@@ -5,12 +5,21 @@ import { userName } from "../types/user-names.ts";
 import type { WantedCertificate } from "./cluster-certificates.ts";
 
 /** The certificate by which members know a user, in a Secret of the EtcdUser's name. */
-export function userCertificate(user: EtcdUser, { metadata }: Pick<EtcdCluster, "metadata">): WantedCertificate {
+export function userCertificate(
+  user: EtcdUser,
+  { metadata }: Pick<EtcdCluster, "metadata">,
+  password?: string,
+): WantedCertificate {
   return {
     purpose: "Connection",
     secret: user.metadata.name,
     commonName: userName(user),
+    // The JSON gateway refuses a certificate that names a user.
+    isAnonymous: password !== undefined,
     hosts: [],
-    facts: { endpoints: clientUrl(metadata, true) },
+    facts: {
+      endpoints: clientUrl(metadata, true),
+      ...(password !== undefined && { username: userName(user), password }),
+    },
   };
 }

@@ -70,6 +70,12 @@ export const ETCD_USER_SPEC = {
         },
       ],
     },
+    login: {
+      type: "string",
+      description:
+        "Certificate, if left out: the certificate names the user. Password: the Secret also has username and password, and its certificate names nobody, as clients of the JSON gateway need it.",
+      enum: ["Certificate", "Password"],
+    },
     drift: {
       type: "string",
       description:
@@ -106,6 +112,10 @@ export const ETCD_USER_SPEC = {
     {
       rule: "self.clusterRef == oldSelf.clusterRef && has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)",
       message: "clusterRef and name of an EtcdUser cannot change: write another EtcdUser, and delete this one",
+    },
+    {
+      rule: "(has(self.login) && self.login == 'Password') == (has(oldSelf.login) && oldSelf.login == 'Password')",
+      message: "login cannot change, because etcd decides it when a user is made: write another EtcdUser",
     },
   ],
 } as const satisfies Schema;

@@ -117,4 +117,5 @@ export const CHANGED: readonly ChangedRow[] = [
   row("another template of a restore", restore({}, "r3"), { spec: { template: { replicas: 5 } } }, RESTORE),
   row("a user of another cluster", user({}, "u1"), { spec: { clusterRef: { name: "y" } } }, USER),
   row("another name of a user", user({}, "u2"), { spec: { name: "other" } }, USER),
+  row("another login of a user", user({}, "u3"), { spec: { login: "Password" } }, "login cannot change"),
 ];

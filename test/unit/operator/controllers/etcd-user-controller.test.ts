@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { secretText, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
 import { EtcdUserController } from "../../../../operator/controllers/etcd-user-controller.ts";
 import type { EndpointClients, MemberTls } from "../../../../operator/etcd/endpoint-clients.ts";
 import { enableAuth } from "../../../../operator/etcd/authentication.ts";
@@ -105,6 +107,38 @@ test("a user may do what its EtcdUser says with the certificate from its Secret,
   expect((await root.auth.userList({})).users).toEqual(["alice", "root"]);
   expect((await root.auth.roleList({})).roles).toEqual([]);
   expect(await put("/shop/a")).not.toBe("done");
+});
+
+test("a user with a password logs in at the JSON gateway, and gets another one when its Secret is deleted", async () => {
+  it.harness.clock.nowMs = vi.getRealSystemTime();
+  vi.setSystemTime(it.nowMs);
+  const member = await securedMember();
+  await clusterOf(member);
+  await it.put("users", etcdUser({ login: "Password", permissions: [{ access: "ReadWrite", everything: true }] }));
+  await drive();
+  expect(ready()).toBe("True UserReady");
+  const root = clientWith(member.endpoint, member.secrets.Operator);
+  await enableAuth(root);
+  const secret = () => it.get("secrets", "shop")["data"] as SecretData;
+  const logIn = async (data: SecretData): Promise<number> => {
+    const text = (key: string): string => secretText(data, key) ?? "";
+    const tls = { ca: bytes(text("ca.crt")), cert: bytes(text("tls.crt")), key: bytes(text("tls.key")) };
+    const body = JSON.stringify({ name: text("username"), password: text("password") });
+    return (await peerRequest(`${member.endpoint}/v3/auth/authenticate`, { body, tls, timeoutMs: 10_000 })).status;
+  };
+  const first = secret();
+  expect(await logIn(first)).toBe(200);
+  await expect(clientWith(member.endpoint, first).kv.put({ key: bytes("a") })).rejects.toThrow("etcdserver:");
+
+  // A look that finds all well must not end the user's tokens.
+  const { authRevision } = await root.auth.authStatus({});
+  it.harness.clock.advance(300_000);
+  await drive();
+  expect(await root.auth.authStatus({})).toMatchObject({ authRevision });
+
+  await it.delete("secrets", "shop");
+  await drive();
+  expect([await logIn(first), await logIn(secret())]).toEqual([400, 200]);
 });
 
 test.each(["root", "member of x"])("nobody gets a certificate with the name %s", async (name) => {
