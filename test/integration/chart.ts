@@ -33,6 +33,7 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
   ["an image by digest", [`image.digest=sha256:${"0".repeat(64)}`], /kvorum@sha256:0{64}/],
   ["no definitions", ["crds.install=false"], /^(?![^]*CustomResourceDefinition)/],
   ["an account of one's own", ["serviceAccount.create=false,serviceAccount.name=mine"], /serviceAccountName: mine\n/],
+  ["editors write users", ["rbac.aggregate=true"], /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
   ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],

@@ -120,7 +120,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kvorum.io]
-    resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores]
+    resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores, etcdusers]
     verbs: [create, update, patch, delete]
 {{- end }}
 {{- end }}
