@@ -64,3 +64,8 @@ podMonitor:
   enabled: false
   labels: {}
   interval: 30s
+
+prometheusRule:
+  # An alert for certificates that were not renewed. Needs the Prometheus operator, too.
+  enabled: false
+  labels: {}

@@ -36,6 +36,7 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
   ["editors write users", ["rbac.aggregate=true"], /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
+  ["an alert", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],
   ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],
   [
     "arguments and environment",
@@ -61,14 +62,14 @@ const REFUSED: readonly (readonly [values: string, named: string])[] = [
 ];
 
 /** As much of the Prometheus operator's definition as the chart uses. */
-const POD_MONITOR = {
+const monitoringKind = (kind: string, singular = kind.toLowerCase()): object => ({
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
-  metadata: { name: "podmonitors.monitoring.coreos.com" },
+  metadata: { name: `${singular}s.monitoring.coreos.com` },
   spec: {
     group: "monitoring.coreos.com",
     scope: "Namespaced",
-    names: { kind: "PodMonitor", listKind: "PodMonitorList", plural: "podmonitors", singular: "podmonitor" },
+    names: { kind, plural: `${singular}s`, singular },
     versions: [
       {
         name: "v1",
@@ -83,7 +84,7 @@ const POD_MONITOR = {
       },
     ],
   },
-};
+});
 
 const helmPath = join(kubernetesBinaries(), "helm");
 const verdicts = new Verdicts();
@@ -107,10 +108,11 @@ await verdicts.conclude(async () => {
   }
 });
 
-/** The namespaces, the chart's own definitions, and one of the Prometheus operator's kinds, which some clusters have. */
+/** The namespaces, the chart's own definitions, and two of the Prometheus operator's kinds, which some clusters have. */
 async function prepare(server: BareApiServer): Promise<void> {
   for (const namespace of [NAMESPACE, ...WATCHED]) server.kubectl(["create", "namespace", namespace]);
-  server.kubectl(["apply", "-f", "-"], JSON.stringify(POD_MONITOR));
+  for (const kind of ["PodMonitor", "PrometheusRule"])
+    server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringKind(kind)));
   const { isDone, text } = server.kubectl(["apply", "-f", join(repositoryRoot, "crds")]);
   verdicts.check(isDone, `the definitions are installed${isDone ? "" : `: ${text}`}`);
   const wait = ["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"];
