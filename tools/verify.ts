@@ -47,6 +47,18 @@ await runSteps([
       "vitest.conformance.config.ts",
     ],
   },
+  {
+    name: "the newest API server with a connection Secret",
+    command: [
+      "env",
+      "KVORUM_KUBERNETES=newest",
+      "vitest",
+      "run",
+      "--config",
+      "vitest.conformance.config.ts",
+      "applications.test",
+    ],
+  },
   { name: "dear requests", command: ["node", "test/integration/cost.ts"] },
   { name: "a Kubernetes control plane, 20 minutes", command: ["node", "test/integration/control-plane.ts"] },
   { name: "backups and restores", command: ["node", "test/integration/backup.ts"] },

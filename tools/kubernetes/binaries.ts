@@ -5,6 +5,7 @@ import { goBinaries, goBinary, type GoModule, type GoProgram } from "../go-binar
 
 /** 1.34 is the newest release whose kubelet also runs with cgroup v1, which many sandboxes still have. */
 const KUBERNETES = "v1.34.3";
+const NEWEST_KUBERNETES = "v1.37.2";
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
 const VERSITYGW = "v1.8.0";
@@ -66,6 +67,20 @@ const MODULES: readonly GoModule[] = [
 export function kubernetesBinaries(): string {
   goBinaries(MODULES);
   return releasedEtcdBinaries();
+}
+
+/** The API server of the newest Kubernetes. */
+export function newestApiServer(): string {
+  const name = "kube-apiserver-1.37";
+  const module: GoModule = {
+    name: "kubernetes-1.37",
+    require: [`k8s.io/kubernetes@${NEWEST_KUBERNETES}`],
+    staging: `k8s.io/kubernetes@${NEWEST_KUBERNETES}`,
+    ldflags: `-s -w -X ${VERSION}.gitVersion=${NEWEST_KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=37`,
+    released: (_name, architecture) => kubernetesRelease(NEWEST_KUBERNETES)("kube-apiserver", architecture),
+    builds: [{ ...kubernetes("kube-apiserver", 220), name }],
+  };
+  return goBinary([module], name);
 }
 
 /** The program of the S3 gateway alone, for tests that need no Kubernetes. */
