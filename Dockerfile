@@ -1,5 +1,5 @@
 # One image for everything Kvorum runs: Node.js, Kvorum and its packages, without a shell, npm or a package manager.
-# BASE needs Node.js 26 as `node` and its `npm` on the PATH; name it with its digest (…@sha256:…) for a build that can be repeated.
+# BASE needs Node.js 26 as `node` and its `npm` on the PATH; `npm run pin-base` adds its digest, which a tagged release insists on.
 ARG BASE=docker.io/library/node:26-bookworm-slim
 # Where the image's Node.js comes from, if BASE is not to be had for its architecture.
 ARG RUNTIME_BASE=${BASE}

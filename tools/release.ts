@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { oneAtATime } from "./kubernetes/one-at-a-time.ts";
 import { imageSbom } from "./release/image-sbom.ts";
+import { baseOf, isPinned } from "./release/pinned-base.ts";
 import { allCrds, checksums, packChart, packClient } from "./release/release-files.ts";
-import { releaseImage, requireImageBuilder } from "./release/release-image.ts";
+import { LOCAL_BASE, releaseImage, requireImageBuilder } from "./release/release-image.ts";
 import { releaseNotes } from "./release/release-notes.ts";
 import { releaseOf, type ReleaseRequest } from "./release/release.ts";
 import { statedVersions } from "./release/stated-versions.ts";
@@ -24,13 +25,9 @@ const program = new Command("npm run release --")
   .description("Makes the files of a release in a folder. Publishes nothing.")
   .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")
   .requiredOption("--image <registry/name>", "where the image will be pushed; the chart's default")
-  .option("--tag <tag>", "insist on this version, a finished changelog and no uncommitted changes")
+  .option("--tag <tag>", "insist on this version, a finished changelog, a pinned base and no uncommitted changes")
   .option("--architectures <list>", "amd64, arm64 or both (the default), with a comma")
-  .option(
-    "--base <image>",
-    `the Node.js image, or "local" to make one without a registry`,
-    /^ARG BASE=(.+)$/m.exec(read("Dockerfile"))?.[1],
-  )
+  .option("--base <image>", `the Node.js image, or "local" to make one without a registry`, baseOf(read("Dockerfile")))
   .option("--out <folder>", "a new or empty folder", "release")
   .action(makeRelease);
 
@@ -44,6 +41,8 @@ try {
 async function makeRelease({ base, out, ...request }: Options): Promise<void> {
   const release = releaseOf(request, statedVersions());
   const isTagged = request.tag !== undefined;
+  if (isTagged && base !== LOCAL_BASE && !isPinned(base))
+    throw new Error(`a tagged release needs its base by digest, not ${base}: run "npm run pin-base", and commit`);
   const notes = releaseNotes(release, read("CHANGELOG.md"), { isTagged });
   if (isTagged) requireAllCommitted();
   if (existsSync(out) && readdirSync(out).length > 0)

@@ -11,7 +11,7 @@ import { repositoryRoot } from "../repository-root.ts";
 import type { Release } from "./release.ts";
 
 /** In place of a base image's name: one that is made here of Debian's packages and npm's Node. */
-const LOCAL_BASE = "local";
+export const LOCAL_BASE = "local";
 const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satisfies Record<Architecture, string>;
 /** Runs in an image: loads its only native module, and tells what it runs on. */
 const PROBE = `require("leveldown");
@@ -65,6 +65,7 @@ export async function releaseImage(
         `--build-arg=BASE=${ownBase}`,
         `--build-arg=RUNTIME_BASE=${architecture === ownArchitecture ? ownBase : await baseFor(architecture, base)}`,
         ...labels(release),
+        ...(base === LOCAL_BASE ? [] : [`--label=org.opencontainers.image.base.name=${base}`]),
         `--tag=${name}`,
       ]);
       runtimes.push(await tryImage(name, architecture));

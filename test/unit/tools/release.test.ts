@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { imageSbom } from "../../../tools/release/image-sbom.ts";
+import { baseOf, isPinned, pinnedBase } from "../../../tools/release/pinned-base.ts";
 import { allCrds, checksums } from "../../../tools/release/release-files.ts";
 import { releaseNotes } from "../../../tools/release/release-notes.ts";
 import { releaseOf } from "../../../tools/release/release.ts";
@@ -86,4 +87,12 @@ test("the checksums are what sha256sum prints", () => {
   const cwd = tempFolder();
   for (const name of ["a", "b"]) writeFileSync(join(cwd, name), name);
   expect(checksums(cwd)).toBe(execFileSync("sha256sum", ["a", "b"], { cwd, encoding: "utf8" }));
+});
+
+test("the base is pinned to what its tag means now, also when it was pinned before", () => {
+  const first = pinnedBase("ARG BASE=node:26\nFROM scratch\n", () => Buffer.from("old"));
+  expect(["node:26", baseOf(first)].map(isPinned)).toEqual([false, true]);
+  expect(pinnedBase(first, (image) => Buffer.from(image === "node:26" ? "abc" : "old"))).toBe(
+    "ARG BASE=node:26@sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad\nFROM scratch\n",
+  );
 });

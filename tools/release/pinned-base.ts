@@ -1,0 +1,22 @@
+import { createHash } from "node:crypto";
+import { must } from "../../server/base/assert.ts";
+
+const BASE_LINE = /^ARG BASE=(.+)$/m;
+const DIGEST = /@sha256:[0-9a-f]{64}$/;
+
+/** The base image that a Dockerfile names. */
+export function baseOf(dockerfile: string): string {
+  return must(BASE_LINE.exec(dockerfile)?.[1], "the Dockerfile names its base");
+}
+
+/** Whether the name will always mean the same image. */
+export function isPinned(image: string): boolean {
+  return DIGEST.test(image);
+}
+
+/** The Dockerfile with the digest that its base's tag has now. `manifestOf` gives the bytes that the registry has for a tag. */
+export function pinnedBase(dockerfile: string, manifestOf: (image: string) => Buffer): string {
+  const image = baseOf(dockerfile).replace(DIGEST, "");
+  const digest = createHash("sha256").update(manifestOf(image)).digest("hex");
+  return dockerfile.replace(BASE_LINE, `ARG BASE=${image}@sha256:${digest}`);
+}
