@@ -1,0 +1,42 @@
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
+import { peerRequest } from "../../../operator/etcd/peer-request.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { atEnd } from "../../support/lifetime.ts";
+import { mountedSecret } from "../../support/mounted-secret.ts";
+import { clientWith, clusterSecrets } from "../../support/secured-member.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+test("gRPC, the gateway, metrics and the peer port take new certificates and authorities without a restart", async () => {
+  const [old, next] = [await clusterSecrets(), await clusterSecrets()];
+  const folder = mountedSecret(old.Members);
+  const files = { caFile: join(folder, "ca.crt"), certFile: join(folder, "tls.crt"), keyFile: join(folder, "tls.key") };
+  const [port = 0] = await freePorts(1);
+  const metricsUrl = `https://127.0.0.1:${String(port)}`;
+  const flags = [`--listen-metrics-urls=${metricsUrl}`];
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, tls: files, flags });
+  atEnd(() => cluster.destroy());
+  await cluster.start();
+  const { clientUrl, peerUrl } = cluster.member(0);
+  const served = (secret: SecretData): Promise<readonly boolean[]> => {
+    const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
+    const question = { timeoutMs: 3000, tls: { ca: pem("ca.crt"), cert: pem("tls.crt"), key: pem("tls.key") } };
+    const isOk = async (url: string, more = {}) => (await peerRequest(url, { ...question, ...more })).status === 200;
+    const answers = [
+      clientWith(clientUrl, secret)
+        .maintenance.status({}, { timeoutMs: 3000 })
+        .then(() => true),
+      isOk(`${clientUrl}/v3/kv/range`, { body: '{"key":"YQ=="}' }),
+      isOk(`${metricsUrl}/health`),
+      isOk(`${peerUrl}/members`),
+    ];
+    return Promise.all(answers.map((answer) => answer.catch(() => false)));
+  };
+  expect(await served(old.Members)).toEqual([true, true, true, true]);
+  cpSync(mountedSecret(next.Members), folder, { recursive: true });
+  expect(await served(next.Members)).toEqual([true, true, true, true]);
+  expect(await served(old.Members)).toEqual([false, false, false, false]);
+});
