@@ -1,6 +1,8 @@
 import { create, fromBinary, toBinary, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
 import { Server, ServerCredentials, type handleUnaryCall, type ServiceDefinition } from "@grpc/grpc-js";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer as createHttpsServer } from "node:https";
+import { secretText, type SecretData } from "../../operator/certificates/secret-data.ts";
 import { PORTS } from "../../operator/types/names.ts";
 import { Membership } from "../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster, KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
@@ -19,44 +21,50 @@ const METHODS: readonly (readonly [part: string, method: DescMethod])[] = [
   ["membership", Membership.method.replace],
 ];
 
-type Definition = Record<string, ServiceDefinition[string]>;
 type Parts = Readonly<Record<string, Readonly<Record<string, (request: unknown) => Promise<object>>>>>;
 
 /** Simulated members behind real sockets: each pod's address is one of this machine's own, with both ports of a member. */
 export class MemberEndpoints {
   readonly #members: SimulatedMembers;
-  readonly #grpc = new Server();
-  readonly #addresses = new Set<string>();
+  readonly #servers = new Map<string, Server>();
 
   constructor(members: SimulatedMembers) {
     this.#members = members;
-    const services = new Map<string, [Definition, Record<string, handleUnaryCall<unknown, unknown>>]>();
-    for (const [part, method] of METHODS) {
-      const [definition, handlers] = services.get(method.parent.typeName) ?? [{}, {}];
-      definition[method.name] = definitionOf(method);
-      handlers[method.name] = this.#handler(part, method);
-      services.set(method.parent.typeName, [definition, handlers]);
-    }
-    for (const [definition, handlers] of services.values()) this.#grpc.addService(definition, handlers);
   }
 
-  /** Listens at the addresses of pods that have come up. */
-  async listen(): Promise<void> {
-    for (const { ip } of this.#members.processes.values()) {
-      if (this.#addresses.has(ip)) continue;
-      this.#addresses.add(ip);
+  /** Listens at the addresses of pods that have come up; with TLS where their cluster has a Secret for its members. */
+  async listen(secretOf: (cluster: string) => SecretData | undefined): Promise<void> {
+    for (const { ip, cluster } of this.#members.processes.values()) {
+      if (this.#servers.has(ip)) continue;
+      const grpc = this.#grpcServer(ip);
+      this.#servers.set(ip, grpc);
+      const secret = secretOf(cluster);
+      const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");
+      const [ca, cert, key] = [pem("ca.crt"), pem("tls.crt"), pem("tls.key")];
+      const credentials = secret
+        ? ServerCredentials.createSsl(ca, [{ cert_chain: cert, private_key: key }], true)
+        : ServerCredentials.createInsecure();
       await new Promise<void>((resolve, reject) => {
         const done = (error: Error | null): void => (error ? reject(error) : resolve());
-        this.#grpc.bindAsync(`${ip}:${String(PORTS.client)}`, ServerCredentials.createInsecure(), done);
+        grpc.bindAsync(`${ip}:${String(PORTS.client)}`, credentials, done);
       });
-      const http = createServer((request, response) => void this.#serve(request, response));
+      const http = secret ? createHttpsServer({ ca, cert, key, requestCert: true }) : createServer();
+      http.on("request", (request: IncomingMessage, response: ServerResponse) => void this.#serve(request, response));
       await new Promise<void>((resolve) => http.listen(PORTS.peer, ip, resolve));
       http.unref();
     }
   }
 
   close(): void {
-    this.#grpc.forceShutdown();
+    for (const server of this.#servers.values()) server.forceShutdown();
+  }
+
+  /** One for each pod: with TLS a call names the Service, not the address. */
+  #grpcServer(ip: string): Server {
+    const server = new Server();
+    for (const [part, method] of METHODS)
+      server.addService({ [method.name]: definitionOf(method) }, { [method.name]: this.#handler(ip, part, method) });
+    return server;
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -72,9 +80,9 @@ export class MemberEndpoints {
     }
   }
 
-  #handler(part: string, method: DescMethod): handleUnaryCall<unknown, unknown> {
+  #handler(ip: string, part: string, method: DescMethod): handleUnaryCall<unknown, unknown> {
     return (call, callback) => {
-      const client = this.#members.clients.of(`http://${call.getHost()}`) as unknown as Parts;
+      const client = this.#members.clients.of(`http://${ip}:${String(PORTS.client)}`) as unknown as Parts;
       const answer = client[part]?.[method.localName]?.(call.request) ?? Promise.resolve({});
       answer.then(
         (response) => callback(null, response),

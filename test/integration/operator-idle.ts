@@ -3,6 +3,8 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import type { SecretData } from "../../operator/certificates/secret-data.ts";
+import { certificateSecretName } from "../../operator/types/names.ts";
 import type { EtcdCluster } from "../../operator/types/etcd-cluster.ts";
 import { findCondition } from "../../operator/types/condition.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
@@ -24,6 +26,7 @@ them on an API server in memory, with pods and members that are simulated behind
 API calls and calls to members a minute, CPU and memory; the API server must not be written to. Build first (npm run build).
 
   --clusters N    (default 50)
+  --plain         clusters without TLS
   --seconds N     how long it is looked at (default 130)
   --built FOLDER  what was built (default dist); "source": the sources as they are, which costs memory
   --flags FLAGS   Node's flags, with commas between (default those of dist/bin/kvorum-operator)
@@ -35,6 +38,7 @@ const { values } = parseArgs({
     seconds: { type: "string", default: "130" },
     built: { type: "string", default: join(repositoryRoot, "dist") },
     flags: { type: "string", default: OPERATOR_NODE_FLAGS.join(",") },
+    plain: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
 });
@@ -66,9 +70,14 @@ const over = new AbortController();
 
 async function letNatureGoOn(): Promise<void> {
   while (!over.signal.aborted) {
-    for (let count = 0; count < HAPPENINGS_MAX && nature.step() !== undefined; count++) await endpoints.listen();
+    for (let count = 0; count < HAPPENINGS_MAX && nature.step() !== undefined; count++)
+      await endpoints.listen(membersSecret);
     await sleep(NATURE_MS);
   }
+}
+
+function membersSecret(cluster: string): SecretData | undefined {
+  return objects.find("secrets", certificateSecretName(cluster, "Members"))?.["data"] as SecretData | undefined;
 }
 
 function isFounded(): boolean {
@@ -162,7 +171,10 @@ async function look(child: ChildProcess): Promise<void> {
 await verdicts.conclude(async () => {
   for (let at = 0; at < clusters; at++) {
     const name = `db-${String(at)}`;
-    objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "10Gi" }, ...PLAIN }, name));
+    objects.create(
+      "clusters",
+      etcdCluster({ replicas: 3, storage: { size: "10Gi" }, ...(values.plain && PLAIN) }, name),
+    );
   }
   const url = await kube.start();
   const child = startOperator(url);
