@@ -11,6 +11,7 @@ import { honestStatus } from "./honest-status.ts";
 import { lookAround } from "./look-around.ts";
 import { votersOf, type Look } from "./look.ts";
 import { MemberLists } from "./member-lists.ts";
+import { noEventMissed } from "./no-event-missed.ts";
 import { noWriteLost } from "./no-write-lost.ts";
 import { oneChangeAtATime } from "./one-change-at-a-time.ts";
 import { oneClusterId } from "./one-cluster-id.ts";
@@ -129,7 +130,7 @@ export class Observer {
     if (!first) return [finding("I1 nothing acknowledged is lost", ["no member serves at the end"], "")];
     const found = await readAppended(first.client);
     const hashes = await hashMembers(members);
-    await this.#untilWatched(writes.at(-1)?.revision ?? 0);
+    await this.#untilWatched(writes.reduce((last, { revision }) => Math.max(last, revision), 0));
     const gap = `longest gap ${String(Math.round(this.#writer.longestGapMs()))} ms`;
     const rate = `${perSecond.toFixed(0)}/s, ${String(failures)} attempts failed, ${gap}`;
     return [
@@ -139,8 +140,8 @@ export class Observer {
         `${writes.length} writes, ${rate}`,
       ),
       finding(
-        "I5 the watcher's revision never goes back",
-        watcherNeverGoesBack(this.#watcher.revisions),
+        "I5 the watcher misses nothing and never goes back",
+        [...watcherNeverGoesBack(this.#watcher.revisions), ...noEventMissed(writes, this.#watcher.revisions)],
         `${this.#watcher.revisions.length} events`,
       ),
       finding(
@@ -166,8 +167,9 @@ export class Observer {
     ];
   }
 
+  /** Longer than a watch lasts: it may hang on a pod that is gone. */
   async #untilWatched(revision: number): Promise<void> {
-    for (let n = 0; n < 50 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);
+    for (let n = 0; n < 400 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);
   }
 
   async #look(): Promise<void> {
