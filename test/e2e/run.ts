@@ -17,7 +17,7 @@ that this started goes at the end; one that ran before stays.
 
   --all               every scenario; otherwise the main ones (${SHORT.map(({ id }) => id).join(", ")})
   --scenario ID,…     these alone
-  --plain             clusters without TLS, where the scenario does not say how they are
+  --plain             clusters without TLS and authentication, where the scenario does not say how they are
   --keep              keep the namespaces, and the cluster
   --installed         with the image and the operator that are there
   --image-from FOLDER build the image from another checkout, which nobody edits meanwhile

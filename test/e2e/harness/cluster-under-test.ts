@@ -192,10 +192,11 @@ export function condition(conditions: readonly Condition[] | undefined, type: st
   return conditions?.find((each) => each.type === type);
 }
 
-function isSettled({ metadata, status = {} }: EtcdCluster, replicas: number): boolean {
+function isSettled({ metadata, spec, status = {} }: EtcdCluster, replicas: number): boolean {
   return (
     status.observedGeneration === metadata.generation &&
     status.operation === undefined &&
+    (spec.auth?.enabled !== true || status.auth?.enabled === true) &&
     status.replicas === replicas &&
     status.readyReplicas === replicas &&
     status.voters === replicas &&

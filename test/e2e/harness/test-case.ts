@@ -20,7 +20,7 @@ export interface Stage {
   readonly operator: OperatorDeployment;
   readonly verdicts: Verdicts;
   readonly image: string;
-  /** Whether clusters are without TLS where the scenario does not say how they are. */
+  /** Whether clusters are without TLS and authentication where the scenario does not say how they are. */
   readonly isPlain: boolean;
 }
 
@@ -73,8 +73,20 @@ export class TestCase {
 
   /** Applies an object of ours. */
   async applyKvorum(kind: string, name: string, spec: object): Promise<void> {
-    const form = this.isPlain && kind === "EtcdCluster" ? { tls: { mode: "Disabled" } } : {};
-    await this.apply({ apiVersion: "kvorum.io/v1alpha1", kind, metadata: { name }, spec: { ...form, ...spec } });
+    const whole = kind === "EtcdCluster" ? await this.inForm(name, spec) : spec;
+    await this.apply({ apiVersion: "kvorum.io/v1alpha1", kind, metadata: { name }, spec: whole });
+  }
+
+  /**
+   * A cluster's spec in the form of this run, unless it speaks of TLS itself: plain, or with TLS and authentication. In the latter
+   * the observer gets an EtcdUser for the connection Secret.
+   */
+  async inForm(cluster: string, spec: object): Promise<object> {
+    if ("tls" in spec) return spec;
+    if (this.isPlain) return { tls: { mode: "Disabled" }, ...spec };
+    const user = { clusterRef: { name: cluster }, name: `client of ${cluster}`, roles: ["root"] };
+    await this.applyKvorum("EtcdUser", `${cluster}-observer`, user);
+    return { auth: { enabled: true }, ...spec };
   }
 
   /** Makes the namespace, under the restricted profile, once nothing is left of an earlier run. */

@@ -36,7 +36,7 @@ export const backUpAndRestore: Scenario = {
     await test.applyKvorum("EtcdRestore", "again", {
       source: { backupRef: { name: "first" } },
       clusterName: "y",
-      template: { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } },
+      template: await test.inForm("y", { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } }),
     });
     // It writes nothing: the data have to be the backup's.
     const copy = test.observe("y", 0);

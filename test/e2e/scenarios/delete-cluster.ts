@@ -38,16 +38,11 @@ export const deleteCluster: Scenario = {
     );
     test.check(await claimsGo(test, "save"), "then its claim is deleted");
 
-    await test.apply({
-      apiVersion: "kvorum.io/v1alpha1",
-      kind: "EtcdCluster",
-      metadata: { name: "dead" },
-      spec: {
-        replicas: 3,
-        deletionPolicy: "Delete",
-        image: { repository: "localhost/there-is-none", pullPolicy: "Never" },
-        storage: { size: "1Gi" },
-      },
+    await test.applyKvorum("EtcdCluster", "dead", {
+      replicas: 3,
+      deletionPolicy: "Delete",
+      image: { repository: "localhost/there-is-none", pullPolicy: "Never" },
+      storage: { size: "1Gi" },
     });
     await waitUntil("a pod of it is made", async () => (await test.objects.pods("dead"))[0]);
     test.check(true, `one that never ran: gone in ${await remove(test, "dead")}`);

@@ -18,11 +18,10 @@ export const foreignObjects: Scenario = {
         test.kubectl("get", "service", "shop-client", MINE),
       ]);
     const before = await objects();
-    await test.apply({
-      apiVersion: "kvorum.io/v1alpha1",
-      kind: "EtcdCluster",
-      metadata: { name: "shop" },
-      spec: { replicas: 1, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } },
+    await test.applyKvorum("EtcdCluster", "shop", {
+      replicas: 1,
+      storage: { size: "1Gi" },
+      image: { pullPolicy: "Never" },
     });
     const progressing = await waitUntil("the clash is told", async () => {
       const { status } = (await test.objects.cluster("shop")) ?? {};
