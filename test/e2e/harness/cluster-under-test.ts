@@ -77,6 +77,21 @@ export class ClusterUnderTest {
     await this.#test.kubectl("delete", "pod", "--wait=false", ...pods.map(({ metadata }) => metadata.name));
   }
 
+  /** Keeps a member away while something is done: its pod goes, and the node takes no new one. */
+  async without(ordinal: number, act: () => Promise<void>): Promise<void> {
+    const { uid } = (await this.pod(ordinal)).metadata;
+    const node = await this.#test.kubectl("get", "nodes", "--output=jsonpath={.items[0].metadata.name}");
+    await this.#test.kubectl("cordon", node);
+    try {
+      await this.deletePods(ordinal);
+      const isGone = async () => (await this.pods()).every(({ metadata }) => metadata.uid !== uid) || undefined;
+      await waitUntil("the member is away", isGone, { timeoutMs: SETTLE_LIMIT_MS, everyMs: POLL_MS });
+      await act();
+    } finally {
+      await this.#test.kubectl("uncordon", node);
+    }
+  }
+
   /** Waits until the object is as wanted; what it is instead is told when the time is over. */
   async until(what: string, isSo: (object: EtcdCluster) => boolean, timeoutMs = SETTLE_LIMIT_MS): Promise<EtcdCluster> {
     let last: EtcdCluster | undefined;

@@ -1,60 +1,87 @@
 import { X509Certificate } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "node:tls";
+import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
 
+const WRITES_PER_SECOND = 200;
 const GAP_MAX_MS = 2000;
-/** A kubelet looks about once a minute whether a Secret has changed. */
-const KUBELET_MS = 90_000;
+const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
 
 /**
- * The authority of a cluster is made anew, then the certificates of members and clients are: nobody is cut off, and no pod
- * restarts. That is what happens by itself in the course of years.
+ * The authority of a cluster is made anew, then the certificates of members and clients are, each while a member is away: nobody
+ * is cut off, and no other pod restarts. That is what happens by itself in the course of years.
  */
 export const changeAuthority: Scenario = {
   id: "authority",
   title: "another authority, and certificates of it",
   run: async (test) => {
-    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
-    const certificate = (): Promise<ClientTls> => test.certificate("x-kvorum-operator", "x-client");
-    const before = await waitUntil("there is a certificate", () => certificate().catch(() => undefined), {
-      timeoutMs: 60_000,
-    });
+    const spec = { replicas: 3, tls: { mode: "Required" }, auth: { enabled: true } } as const;
+    const cluster = await test.createCluster("x", spec, { writesPerSecond: WRITES_PER_SECOND });
+    const certificate = (secret: string, authorities: number): Promise<ClientTls> =>
+      waitUntil(
+        `${secret} trusts ${String(authorities)} authorities`,
+        async () => {
+          const tls = await test.certificate(secret, "x-client").catch(() => undefined);
+          return tls && authoritiesIn(tls) === authorities ? tls : undefined;
+        },
+        WAIT,
+      );
+    const before = await certificate("x-kvorum-operator", 1);
     cluster.observer.callWith(before);
     await cluster.settled(3);
-    const fromMs = performance.now();
-    const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
-    const [former] = await issuers(cluster, before);
+    const [fromMs, stayers] = [performance.now(), await staying(cluster)];
+    const former = await issuerAt((await cluster.pod(0)).status?.podIP ?? "", before);
 
-    await test.kubectl("delete", "secret", "x-kvorum-authority");
-    const both = await waitUntil("two authorities are trusted", async () => {
-      const tls = await certificate();
-      return authoritiesIn(tls) === 2 ? tls : undefined;
+    await cluster.without(2, async () => {
+      await test.kubectl("delete", "secret", "x-kvorum-authority");
+      cluster.observer.callWith(await certificate("x-kvorum-operator", 2));
+      await test.kubectl("delete", "secret", "x-connection");
+      const tls = await certificate("x-connection", 2);
+      await untilMembers(test, cluster, "trust the new authority", async (host) => {
+        return (await peerRequest(`https://${host}:2379/version`, { tls, timeoutMs: 5000 })).status === 200;
+      });
     });
-    cluster.observer.callWith(both);
-    await sleep(KUBELET_MS);
-    await test.kubectl("delete", "secret", "x-kvorum-members");
-    const names = await waitUntil(
-      "all members have a certificate of the new one",
-      async () => {
-        const found = await issuers(cluster, both);
-        return found.some((name) => name === former || name === undefined) ? undefined : found;
-      },
-      { timeoutMs: 2 * KUBELET_MS, everyMs: 2000 },
-    );
-    test.check(new Set(names).size === 1, `members went over from ${String(former)} to ${String(names[0])}`);
-    await test.kubectl("delete", "secret", "x-kvorum-operator");
-    cluster.observer.callWith(await waitUntil("the operator has one, too", () => certificate().catch(() => undefined)));
+    await cluster.settled(3);
+
+    await cluster.without(2, async () => {
+      await test.kubectl("delete", "secret", "x-kvorum-members", "x-kvorum-operator");
+      const tls = await certificate("x-kvorum-operator", 2);
+      cluster.observer.callWith(tls);
+      await untilMembers(test, cluster, "show a certificate of it", async (host) => {
+        return ![former, undefined].includes(await issuerAt(host, tls));
+      });
+    });
     await cluster.settled(3);
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(gapMs <= GAP_MAX_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
-    const pods = await cluster.pods();
-    test.check(pods.map(({ metadata }) => metadata.uid).join() === uids.join(), "no pod was restarted");
+    test.check((await staying(cluster)) === stayers, "the two other pods are the same");
   },
 };
+
+async function staying(cluster: ClusterUnderTest): Promise<string> {
+  return [await cluster.pod(0), await cluster.pod(1)].map(({ metadata }) => metadata.uid).join();
+}
+
+/** One member after the other, so that they differ for a while. A kubelet looks at a pod's Secrets when the pod changes. */
+async function untilMembers(
+  test: TestCase,
+  cluster: ClusterUnderTest,
+  what: string,
+  isSo: (host: string) => Promise<boolean>,
+): Promise<void> {
+  for (const { metadata, status } of [await cluster.pod(0), await cluster.pod(1)]) {
+    await test.kubectl("annotate", "--overwrite", "pod", metadata.name, `nudge=${what}`);
+    await waitUntil(
+      `members ${what}`,
+      async () => (await isSo(status?.podIP ?? "").catch(() => false)) || undefined,
+      WAIT,
+    );
+  }
+}
 
 function authoritiesIn({ ca }: ClientTls): number {
   return (
@@ -64,12 +91,7 @@ function authoritiesIn({ ca }: ClientTls): number {
   );
 }
 
-/** Who has signed the certificate that each member shows. */
-async function issuers(cluster: ClusterUnderTest, tls: ClientTls): Promise<readonly (string | undefined)[]> {
-  const addresses = (await cluster.pods()).map(({ status }) => status?.podIP ?? "");
-  return Promise.all(addresses.map((address) => issuerAt(address, tls)));
-}
-
+/** Who has signed the certificate that a member shows. */
 function issuerAt(host: string, { ca, cert, key, serverName = "" }: ClientTls): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect({

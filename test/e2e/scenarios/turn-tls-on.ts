@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import type { TlsMode } from "../../../operator/types/tls-schema.ts";
 import { Client } from "../../../server/client/client.ts";
@@ -10,11 +11,13 @@ import type { TestCase } from "../harness/test-case.ts";
 const WRITES_PER_SECOND = 200;
 const GAP_MAX_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
+/** Long enough for an operator that restarted a second member to show as a gap. */
+const AWAY_MS = 5000;
 const ROOT = { name: "root", password: "secret" } as const;
 
 /**
  * A cluster without TLS takes clients with it, too, then only them, and goes back, under writes and a watch all the time. With
- * certificates the operator needs no login.
+ * certificates the operator needs no login. Each change begins while a member is away.
  */
 export const turnTlsOn: Scenario = {
   id: "tls",
@@ -27,9 +30,11 @@ export const turnTlsOn: Scenario = {
     cluster.observer.callWith(undefined);
     await cluster.settled(3);
     await change(test, cluster, "Optional");
+    await cluster.until("plain clients are counted", ({ status }) => (status?.tls?.plainConnections ?? 0) > 0);
     // With authentication on it is the user root, too.
     const root = await test.certificate("x-kvorum-operator", "x-client");
     cluster.observer.callWith(root);
+    await cluster.until("no plain client is left", ({ status }) => status?.tls?.plainConnections === 0);
 
     await change(test, cluster, "Required");
     const { ca, ...application } = await test.certificate("x-connection", "x-client");
@@ -54,7 +59,10 @@ export const turnTlsOn: Scenario = {
 async function change(test: TestCase, cluster: ClusterUnderTest, mode: TlsMode): Promise<void> {
   const [fromMs, pods] = [performance.now(), await cluster.pods()];
   const uids = pods.map(({ metadata }) => metadata.uid);
-  await cluster.patch({ tls: { mode } });
+  await cluster.without(1, async () => {
+    await cluster.patch({ tls: { mode } });
+    await sleep(AWAY_MS);
+  });
   const time = await cluster.recovered(3, uids);
   await cluster.until(`TLS is ${mode}`, ({ status }) => status?.tls?.mode === mode);
   const gapMs = cluster.observer.writer.longestGapMs(fromMs);
