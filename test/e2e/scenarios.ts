@@ -13,6 +13,7 @@ import { followRunbooks } from "./scenarios/follow-runbooks.ts";
 import { foreignObjects } from "./scenarios/foreign-objects.ts";
 import { forbidParallelBackups } from "./scenarios/forbid-parallel-backups.ts";
 import { hibernateAndResume } from "./scenarios/hibernate-and-resume.ts";
+import { issuer } from "./scenarios/issuer.ts";
 import { killedDuringBackup } from "./scenarios/killed-during-backup.ts";
 import { leaderLeaves } from "./scenarios/leader-leaves.ts";
 import { loseDisk } from "./scenarios/lose-disk.ts";
@@ -72,6 +73,7 @@ export const ALL: readonly Scenario[] = [
   turnAuthenticationOn,
   turnTlsOn,
   changeAuthority,
+  issuer,
   users,
   backUpAndRestore,
   killedDuringBackup,

@@ -32,6 +32,7 @@ export class OperatorDeployment {
       "--create-namespace",
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=Never`,
       `--set-string=podAnnotations.installed-at=${new Date().toISOString()}`,
+      "--set=certManager.enabled=true",
       "--set-json=extraEnv=[]",
     );
   }

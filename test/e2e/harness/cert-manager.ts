@@ -1,0 +1,24 @@
+import { spawn } from "node:child_process";
+import { join } from "node:path";
+import { goBinary, goModuleSource } from "../../../tools/go-binaries.ts";
+import { kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
+
+const MODULE = "github.com/cert-manager/cert-manager@v1.21.3";
+const NAME = "cert-manager";
+
+/** Runs cert-manager's own definitions and controllers beside the throwaway Kubernetes, without its webhook. */
+export async function withCertManager(act: () => Promise<void>): Promise<void> {
+  const sources = [join(import.meta.dirname, "cert-manager.go")];
+  const binary = goBinary(
+    [{ name: NAME, require: [MODULE], sources, builds: [{ name: NAME, path: ".", seconds: 200 }] }],
+    NAME,
+  );
+  await kubectl("apply", "--server-side", "-f", join(goModuleSource(MODULE), "deploy/crds"));
+  await kubectl("wait", "--for=condition=Established", "crd", "--all");
+  const child = spawn(binary, [kubeconfigPath], { stdio: "ignore" });
+  try {
+    await act();
+  } finally {
+    child.kill("SIGKILL");
+  }
+}

@@ -1,0 +1,59 @@
+import { certificateIn, trustedIn } from "../../../operator/certificates/secret-data.ts";
+import { peerRequest } from "../../../operator/etcd/peer-request.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { withCertManager } from "../harness/cert-manager.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+
+const WAIT = { timeoutMs: 90_000, everyMs: 500 } as const;
+
+/** A cluster is founded under a company's root that cert-manager keeps, and goes over to another issuer. */
+export const issuer: Scenario = {
+  id: "issuer",
+  title: "an issuer of cert-manager signs the authority",
+  run: (test) => withCertManager(() => run(test)),
+};
+
+async function run(test: TestCase): Promise<void> {
+  const apply = (kind: string, name: string, spec: object) =>
+    test.apply({ apiVersion: "cert-manager.io/v1", kind, metadata: { name }, spec });
+  await apply("Issuer", "self", { selfSigned: {} });
+  const root = { isCA: true, commonName: "company", duration: "87600h" };
+  await apply("Certificate", "company", { ...root, secretName: "company", issuerRef: { name: "self" } });
+  await apply("Issuer", "company", { ca: { secretName: "company" } });
+  await apply("Certificate", "stranger", {
+    commonName: "root",
+    secretName: "stranger",
+    issuerRef: { name: "company" },
+  });
+  const cluster = await test.createCluster("x", { replicas: 3, tls: { issuerRef: { name: "company" } } });
+  await cluster.settled(3);
+
+  const host = (await cluster.pod(0)).status?.podIP ?? "";
+  const ca = Buffer.from(String(certificateIn((await test.objects.secret("company"))?.data)));
+  const knock = async (secret: string, port: number): Promise<boolean> => {
+    const tls = { ...(await test.certificate(secret, "x-client")), ca };
+    const answer = await peerRequest(`https://${host}:${String(port)}/version`, { tls, timeoutMs: 5000 }).catch(
+      () => undefined,
+    );
+    return answer?.status === 200;
+  };
+  test.check(
+    await knock("x-connection", 2379),
+    "an application that trusts only the company's root accepts the members",
+  );
+  const opens = (await knock("stranger", 2379)) || (await knock("stranger", 2380));
+  test.check(!opens, "a certificate named root from the same issuer opens neither port");
+
+  await cluster.patch({ tls: { issuerRef: { name: "self" } } });
+  const trustsBoth = async () => trustedIn((await test.objects.secret("x-connection"))?.data).length === 2 || undefined;
+  test.check(
+    await waitUntil("two authorities are trusted", trustsBoth, WAIT),
+    "another issuer brings another authority",
+  );
+  await cluster.settled(3);
+  await test.judge(cluster);
+  await test.kubectl("delete", "etcdcluster", "x");
+  const isGone = async () => (await test.objects.secret("x-kvorum-issued")) === undefined || undefined;
+  test.check(await waitUntil("the issued Secret is gone", isGone, WAIT), "the authority's key goes with the cluster");
+}
