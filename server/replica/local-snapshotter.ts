@@ -3,6 +3,9 @@ import type { AppliedIndex } from "./applied-index.ts";
 import type { Log } from "../ports/log.ts";
 import type { ConfState, Entry } from "../proto/raft-message.ts";
 
+/** A start reads the log since the last snapshot, and keeps it in memory. */
+const MAX_FRESH_BYTES = 32 * 1024 * 1024;
+
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
   /** Brings what is applied into the store; says how far that is. */
@@ -32,7 +35,7 @@ export class LocalSnapshotter {
   /** These are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
     for (const { data } of entries) this.#freshBytes += data?.length ?? 0;
-    if (this.#freshBytes >= this.#options.logBytes) this.force();
+    if (this.#freshBytes >= Math.min(this.#options.logBytes, MAX_FRESH_BYTES)) this.force();
   }
 
   /** To be called after applying. */

@@ -76,6 +76,12 @@ describe("the local snapshotter", () => {
     expect(journal).toEqual(["store synced", "marker 10 synced", "released below 10"]);
   });
 
+  test("does not wait for the count after 32 MiB, however much memory there is: a start reads them", async () => {
+    snapshotter.onCommitted([{ type: EntryType.Normal, term: 2, index: 1, data: new Uint8Array(32 * 1024 * 1024) }]);
+    await apply(1);
+    expect(journal).toContain("marker 1 synced");
+  });
+
   test("keeps entries for slow followers", async () => {
     await apply(10);
     expect(log.firstIndex()).toBe(7);
