@@ -15,6 +15,7 @@ test("--force-new-cluster is refused on a former leader whose log is longer, and
   await former.kill();
   for (const member of [holder, lost]) member.start();
   await holder.ready();
+  await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   await lost.kill();
   former.start("--force-new-cluster");
   await expect(former.ready()).rejects.toThrow("give the flag to that member instead");
