@@ -46,7 +46,8 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
   );
   http1.maxHeadersCount = 0;
   watchDeadlines(http1);
-  http1.on("connection", paceInput);
+  // Without a listener Node's parser reads past the stream, and so past its pace.
+  http1.on("connection", (socket: Socket) => paceInput(socket.on("data", () => undefined)));
   if (accounts) countBuffers(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,
