@@ -10,7 +10,7 @@ interface Waiting {
 }
 
 /**
- * The TLS handshakes of a port, one in a turn of the event loop. Each costs a signature, 2 to 20 ms of OpenSSL's time, and whoever
+ * The TLS handshakes of a port, one step in a turn of the event loop. Each costs a signature, 2 to 20 ms of OpenSSL's time, and whoever
  * asks for it needs neither a certificate nor any work of its own. Hosts have their turns one after the other: one with a thousand
  * connections does not keep out the rest.
  */
@@ -19,7 +19,7 @@ export class HandshakeRow {
   readonly #waiting = new Map<string, Fifo<Waiting>>();
   #isDue = false;
 
-  /** Resolves when the handshake of a connection may begin; never if it is closed before. */
+  /** Resolves when the handshake of a connection may begin or go on; never if it is closed before. */
   turn(socket: Socket): Promise<void> {
     return new Promise((resolve) => {
       const host = socket.remoteAddress ?? "";

@@ -1,21 +1,20 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import { createServer as createTlsServer, TLSSocket, type Server as TlsServer, type TlsOptions } from "node:tls";
+import { TLSSocket } from "node:tls";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { guardSocket, remoteOf } from "../ports/guard-socket.ts";
 import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
 import { HandshakeRow } from "./handshake-row.ts";
 import type { ListenTarget } from "./listen-target.ts";
-import { socketBeneath } from "./socket-beneath.ts";
 
 const HTTP2_BEGINNING = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
 
-/** The listening side of TLS; `attach` lets it renew its certificates. */
+/** The listening side of TLS. */
 export interface ListenerTls {
-  readonly options: TlsOptions;
-  attach(server: TlsServer): void;
+  /** Begins a handshake whose later steps wait for `turn`. The result emits "secure" when it is done. */
+  accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket;
   /** Why whoever has shown its certificate is refused after all; undefined: welcome. */
   readonly refusalOf: (socket: TLSSocket) => Promise<string | undefined>;
 }
@@ -51,22 +50,16 @@ export class SharedListener {
     tls: ListenerTls | undefined,
     { alsoPlain = false, handOver }: ListenerOptions = {},
   ) {
-    const accept = (socket: Socket): void => {
-      this.#track(socket);
-      socket.setNoDelay(true);
-      void this.#serve(socket, protocols, tls);
-    };
     const admit = (socket: Socket): boolean => {
       if (protocols.share?.take(socket) === false) return false;
       this.#track(socket);
       return true;
     };
-    const tlsServer = tls && this.#tlsServer(tls, protocols, accept);
     this.#server = createServer({ noDelay: true, pauseOnConnect: handOver !== undefined }, (socket) => {
       if (handOver) handOver(socket, admit);
       else if (!admit(socket)) socket.destroy();
-      else if (!tlsServer) guardSocket(protocols.guard, socket, () => accept(socket));
-      else guardSocket(protocols.guard, socket, () => this.#secure(socket, tlsServer, alsoPlain ? accept : undefined));
+      else if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
+      else guardSocket(protocols.guard, socket, () => this.#secure(socket, protocols, tls, alsoPlain));
     });
   }
 
@@ -103,22 +96,34 @@ export class SharedListener {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Hands a connection to the server with TLS when its handshake has a turn; one that begins without to `acceptPlain`, if there is that. */
-  async #secure(socket: Socket, tlsServer: TlsServer, acceptPlain?: (socket: Socket) => void): Promise<void> {
-    const first = await firstBytes(socket).catch(() => undefined);
-    if (first === undefined) socket.destroy();
-    else if (acceptPlain && first[0] !== TLS_HANDSHAKE) acceptPlain(socket);
-    else {
-      await this.#handshakes.turn(socket);
-      tlsServer.emit("connection", socket);
-    }
+  /** Serves a connection after its handshake; one that begins without, at once, if that is allowed. */
+  async #secure(plain: Socket, protocols: Protocols, tls: ListenerTls, alsoPlain: boolean): Promise<void> {
+    const first = await firstBytes(plain).catch(() => undefined);
+    if (first === undefined) return void plain.destroy();
+    if (alsoPlain && first[0] !== TLS_HANDSHAKE) return this.#serve(plain, protocols, tls);
+    const remote = remoteOf(plain);
+    await this.#handshakes.turn(plain);
+    const socket = tls.accept(plain, ["h2", "http/1.1"], () => this.#handshakes.turn(plain));
+    this.#track(socket);
+    const onClose = (): void => onError(new Error(HUNG_UP));
+    const onError = (error: NodeJS.ErrnoException): void => {
+      socket.off("close", onClose).destroy();
+      if (!this.#isStopped)
+        protocols.onRejected(error.code === "ECONNRESET" ? new Error(HUNG_UP) : inWords(error), remote);
+    };
+    socket.once("error", onError).once("close", onClose);
+    socket.once("secure", () => {
+      socket.off("error", onError).off("close", onClose);
+      void this.#serve(socket, protocols, tls);
+    });
   }
 
   /**
-   * Hands a connection on once it has spoken. Only then is its certificate judged: a caller that refuses ours hangs up
+   * Hands a connection on once it has spoken. Only then are the names in its certificate judged: a caller that refuses ours hangs up
    * before it says anything, and that is what the log should tell.
    */
   async #serve(socket: Socket, protocols: Protocols, tls: ListenerTls | undefined): Promise<void> {
+    socket.setNoDelay(true);
     let protocol: "http1" | "http2" | undefined;
     try {
       protocol = await sniff(socket);
@@ -133,19 +138,7 @@ export class SharedListener {
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }
 
-  /** Never listens: it is handed its connections. */
-  #tlsServer(tls: ListenerTls, protocols: Protocols, accept: (socket: Socket) => void): TlsServer {
-    const server = createTlsServer({ ...tls.options, ALPNProtocols: ["h2", "http/1.1"] });
-    tls.attach(server);
-    server.on("secureConnection", accept);
-    server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-      protocols.onRejected(handshakeFailure(error, socket), remoteOf(socket));
-    });
-    return server;
-  }
-
   #track(socket: Socket): void {
-    if (this.#sockets.has(socket)) return;
     this.#sockets.add(socket);
     // Between the first bytes and the hand-over nobody else listens: a client that goes away is no failure of ours.
     socket.on("error", () => undefined);
@@ -153,15 +146,6 @@ export class SharedListener {
       this.#sockets.delete(socket);
     });
   }
-}
-
-/**
- * Why there was no handshake. A caller that begins one and leaves is told from a probe of the port, which says nothing at
- * all. A TLSSocket that is gone has forgotten its counters, the socket beneath it has not.
- */
-function handshakeFailure(error: Error, socket: TLSSocket): Error {
-  const isHungUp = (error as NodeJS.ErrnoException).code === "ECONNRESET" && socketBeneath(socket).bytesRead > 0;
-  return isHungUp ? new Error(HUNG_UP, { cause: error }) : inWords(error);
 }
 
 /** OpenSSL's alerts as etcd says them: an alert is the other side's word on us. */

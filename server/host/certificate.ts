@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { namesIn, NO_NAMES, type CertificateNames } from "./certificate-names.ts";
-import { derElements, type DerElement } from "./der.ts";
+import { derElements, hexOf, innerElements, type DerElement } from "./der.ts";
 import { constraintsIn, type NameConstraints } from "./name-constraints.ts";
 
 /** What the checks of a chain ask of a certificate (RFC 5280 §4). */
@@ -52,8 +52,8 @@ interface Extension {
 
 /** Reads a certificate. Throws if it is none, or says the same thing twice. */
 export function readCertificate(x509: X509Certificate): Certificate {
-  const [toBeSigned, algorithm] = inner(derElements(x509.raw)[0]);
-  const all = inner(toBeSigned);
+  const [toBeSigned, algorithm] = innerElements(derElements(x509.raw)[0]);
+  const all = innerElements(toBeSigned);
   const fields = all.filter(({ tag }) => tag !== VERSION);
   // Serial number, algorithm, issuer, dates, subject, key.
   const [, , issuer, , subject] = fields;
@@ -66,10 +66,10 @@ export function readCertificate(x509: X509Certificate): Certificate {
   };
   return {
     x509,
-    subject: hex(subject),
-    issuer: hex(issuer),
-    signatureAlgorithm: hex(algorithm),
-    isVersion3: inner(all.find(({ tag }) => tag === VERSION))[0]?.content[0] === 2,
+    subject: hexOf(subject),
+    issuer: hexOf(issuer),
+    signatureAlgorithm: hexOf(algorithm),
+    isVersion3: innerElements(all.find(({ tag }) => tag === VERSION))[0]?.content[0] === 2,
     ...basicConstraints(extensions.get(BASIC_CONSTRAINTS)),
     maySign: maySign(extensions.get(KEY_USAGE)),
     // Not always there, whatever its type says.
@@ -87,23 +87,23 @@ function isKnown(id: string, { names, constraints }: Pick<Certificate, "names" |
 
 function extensionsOf(element: DerElement | undefined): ReadonlyMap<string, Extension> {
   const found = new Map<string, Extension>();
-  for (const extension of element ? inner(derElements(element.content)[0]) : []) {
-    const [id, ...rest] = inner(extension);
+  for (const extension of element ? innerElements(derElements(element.content)[0]) : []) {
+    const [id, ...rest] = innerElements(extension);
     const value = rest.at(-1);
     if (!id || !value) throw new Error("x509: malformed extension");
-    if (found.has(hex(id))) throw new Error("x509: certificate contains duplicate extensions");
+    if (found.has(hexOf(id))) throw new Error("x509: certificate contains duplicate extensions");
     const isCritical = rest.length > 1 && rest[0]?.tag === BOOLEAN && rest[0].content[0] !== 0;
-    found.set(hex(id), { isCritical, value: value.content });
+    found.set(hexOf(id), { isCritical, value: value.content });
   }
   return found;
 }
 
 function basicConstraints(extension: Extension | undefined): Pick<Certificate, "isAuthority" | "maxPathLength"> {
   if (!extension) return { isAuthority: undefined, maxPathLength: undefined };
-  const fields = inner(derElements(extension.value)[0]);
+  const fields = innerElements(derElements(extension.value)[0]);
   const isAuthority = fields.some(({ tag, content }) => tag === BOOLEAN && content[0] !== 0);
   const length = fields.find(({ tag }) => tag === INTEGER);
-  return { isAuthority, maxPathLength: length && Number.parseInt(hex(length) || "0", 16) };
+  return { isAuthority, maxPathLength: length && Number.parseInt(hexOf(length) || "0", 16) };
 }
 
 function maySign(extension: Extension | undefined): boolean {
@@ -111,12 +111,4 @@ function maySign(extension: Extension | undefined): boolean {
   // A string of bits: how many of the last byte are unused, then the bits.
   const bits = derElements(extension.value)[0]?.content.subarray(1) ?? [];
   return bits.every((byte) => byte === 0) || ((bits[0] ?? 0) & KEY_CERT_SIGN) !== 0;
-}
-
-function inner(element: DerElement | undefined): readonly DerElement[] {
-  return element ? derElements(element.content) : [];
-}
-
-function hex(element: DerElement | undefined): string {
-  return Buffer.from(element?.content ?? []).toString("hex");
 }

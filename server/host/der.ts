@@ -16,9 +16,22 @@ export function derElements(bytes: Uint8Array): readonly DerElement[] {
   return found;
 }
 
+/** The elements within one; none within none. */
+export function innerElements(element: DerElement | undefined): readonly DerElement[] {
+  return element ? derElements(element.content) : [];
+}
+
+/** An element's content in hexadecimal. */
+export function hexOf(element: DerElement | undefined): string {
+  return Buffer.from(element?.content ?? []).toString("hex");
+}
+
 /** Where the content of the element lies: the length stands in one byte, or in as many as the first one says. */
 function extentAt(bytes: Uint8Array, offset: number): { readonly start: number; readonly end: number } {
   const first = bytes[offset + 1] ?? 0;
+  // OpenSSL reads BER, too, and would find other elements than are found here.
+  if (first === 0x80 || ((bytes[offset] ?? 0) & 0x1f) === 0x1f)
+    throw new Error("an element has no length, or a long tag");
   const lengthBytes = first < 0x80 ? 0 : first - 0x80;
   const start = offset + 2 + lengthBytes;
   const length =

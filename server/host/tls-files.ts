@@ -1,11 +1,14 @@
-import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
-import type { ConnectionOptions, Server as TlsServer, TlsOptions } from "node:tls";
+import { X509Certificate } from "node:crypto";
+import type { Socket } from "node:net";
+import { connect, createSecureContext, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { CLIENT, SERVER } from "./certificate-chain.ts";
 import { CertificateJudge } from "./certificate-judge.ts";
 import { hostRefusal } from "./certificate-names.ts";
 import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-rules.ts";
-import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
+import { HeldHandshake } from "./held-handshake.ts";
+import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
+import { FreshMaterial, TlsFileError, type TlsMaterial, type TlsProtocol } from "./tls-material.ts";
 
 /** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
 export interface TlsFiles extends TlsProtocol, CertificateRules {
@@ -23,12 +26,11 @@ export interface TlsFiles extends TlsProtocol, CertificateRules {
 
 /** The listening side of TLS. Certificates are read again for new connections when their files have changed. */
 export class ServerTls {
-  /** For `createServer` of node:tls; give the server to `attach` afterwards, and every connection to `refusalOf`. */
-  readonly options: TlsOptions;
   readonly #material: FreshMaterial;
   readonly #asksForCertificates: boolean;
   readonly #judge: CertificateJudge;
   readonly #callerRefusal: ReturnType<typeof callerCheck>;
+  #context: SecureContext | undefined;
 
   /** Throws a TlsFileError. */
   constructor(files: TlsFiles, logger: Logger) {
@@ -37,38 +39,61 @@ export class ServerTls {
     this.#judge = new CertificateJudge(this.#material, CLIENT);
     this.#callerRefusal = callerCheck(files);
     this.#asksForCertificates = clientCertAuth || trustedCaFile !== undefined;
-    // A connection is not let in by OpenSSL, whose rules are others, but by `refusalOf`.
-    this.options = { ...this.#material.current, requestCert: this.#asksForCertificates, rejectUnauthorized: false };
-  }
-
-  /** Lets the server show what is in the files when a connection comes in. */
-  attach(server: TlsServer): void {
-    // Each port has its own context: another one may have been the first to see the new files.
-    let shown: FreshMaterial["current"] | undefined;
-    // Before the listener of node:tls, which takes the context as it is then.
-    server.prependListener("connection", () => {
-      this.#material.refresh();
-      if (shown !== this.#material.current) server.setSecureContext(this.#material.current);
-      shown = this.#material.current;
-    });
-    // OpenSSL's own check leaves an error behind if it has tried the wrong one of two authorities of one name, and the next read
-    // would fail with that. This call clears it.
-    server.on("secureConnection", (socket) => void socket.getX509Certificate());
   }
 
   /**
-   * Why whoever has connected is refused; undefined: welcome. Rejects if the certificate cannot be read. To be asked once,
-   * before anything is done for them.
+   * Begins the handshake of a connection; each later step of it waits for `turn`. The result emits "secure" when that is done, and
+   * has to pass `refusalOf` then.
    */
+  accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket {
+    if (this.#material.refresh()) this.#context = undefined;
+    this.#context ??= serverContext(this.#material.current);
+    const first = bufferedInput(plain);
+    const socket = new TLSSocket(plain, {
+      isServer: true,
+      secureContext: this.#context,
+      ALPNProtocols: [...protocols],
+      requestCert: this.#asksForCertificates,
+      // OpenSSL has other rules than the judge.
+      rejectUnauthorized: false,
+    });
+    // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
+    (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
+    // OpenSSL's own check leaves an error behind if it has tried the wrong one of two intermediates of one name, and the next read
+    // would fail with that. This call clears it.
+    socket.once("secure", () => void socket.getX509Certificate());
+    if (this.#asksForCertificates) screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
+    else new HeldHandshake(socket, { first, turn }).start();
+    return socket;
+  }
+
+  /** Why whoever has connected is refused; undefined: welcome. To be asked once, before anything is done for them. */
   async refusalOf(socket: TLSSocket): Promise<string | undefined> {
     if (!this.#asksForCertificates) return undefined;
-    const { shown, refusal: ofChain } = this.#judge.verdictOn(socket);
+    const shown = provenCertificates(socket);
     if (shown.length === 0) return "tls: client didn't provide a certificate";
-    const refusal = ofChain ?? (await this.#callerRefusal(shown, socket.remoteAddress));
-    // Who asks later whom the certificate names looks here first.
-    socket.authorized = refusal === undefined;
-    return refusal;
+    return this.#callerRefusal(shown, socket.remoteAddress);
   }
+}
+
+/**
+ * OpenSSL needs the authorities only to name them to callers. If two have one name it gets none: it would try the wrong one, and
+ * end a handshake that comes in pieces with that error.
+ */
+function serverContext(material: TlsMaterial): SecureContext {
+  const names = material.ca?.map((pem) => new X509Certificate(pem).subject) ?? [];
+  return createSecureContext({
+    ...material,
+    honorCipherOrder: true,
+    ...(new Set(names).size < names.length && { ca: [] }),
+  });
+}
+
+/** Takes all that has been read already: Node would give it to OpenSSL unseen. */
+function bufferedInput(socket: Socket): Buffer {
+  const chunks: Buffer[] = [];
+  while (socket.readableLength > 0) chunks.push(socket.read() as Buffer);
+  return Buffer.concat(chunks);
 }
 
 /** Opens a connection that is secured; whom it leads to is known before anything is sent. */
@@ -86,17 +111,19 @@ export function clientTls(
   const own =
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
   const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);
-  const judge = new CertificateJudge(material, SERVER);
+  const judge = isVerified ? new CertificateJudge(material, SERVER) : undefined;
   let secureContext: SecureContext | undefined;
   return (options) => {
     if (material.refresh()) secureContext = undefined;
     secureContext ??= createSecureContext(material.current);
-    const socket = connect({ ...options, secureContext, rejectUnauthorized: false });
+    // A session that is taken up again shows no certificates.
+    const socket = connect({ ...options, secureContext, session: undefined, rejectUnauthorized: false });
+    socket.prependOnceListener("connect", () => screenCertificates(socket, { otherSide: "server", judge }));
     if (!isVerified) return socket;
     // Node has no other place for a verdict of one's own. What was written before waits until these listeners are through.
     socket.prependOnceListener("secureConnect", () => {
       try {
-        const refusal = serverRefusal(socket, calledHost(options), judge, files);
+        const refusal = serverRefusal(socket, calledHost(options), files);
         if (refusal !== undefined) socket.destroy(new Error(refusal));
       } catch (error) {
         socket.destroy(error as Error);
@@ -112,16 +139,9 @@ function calledHost({ servername, host }: ConnectionOptions): string {
 }
 
 /** The names that whoever calls demands of a caller, it demands of whom it calls too: every member is both. */
-function serverRefusal(
-  socket: TLSSocket,
-  host: string,
-  judge: CertificateJudge,
-  rules: CertificateRules,
-): string | undefined {
-  const { shown, refusal } = judge.verdictOn(socket);
-  const [own] = shown;
+function serverRefusal(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
+  const [own] = provenCertificates(socket);
   if (!own) return "tls: server didn't provide a certificate";
-  if (refusal !== undefined) return refusal;
   const wrongHost = hostRefusal(own.names, host);
   return wrongHost === undefined ? nameRefusal(own, rules) : `tls: failed to verify certificate: ${wrongHost}`;
 }

@@ -1,7 +1,9 @@
-import type { TLSSocket } from "node:tls";
+import { readFileSync } from "node:fs";
+import type { TlsOptions, TLSSocket } from "node:tls";
 import { onTestFinished } from "vitest";
 import { SharedListener } from "../../server/grpc/shared-listener.ts";
 import { ServerTls, type TlsConnect, type TlsFiles } from "../../server/host/tls-files.ts";
+import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "./peer-member.ts";
 import { strictGuard } from "./strict-guard.ts";
 
@@ -44,4 +46,9 @@ export function askTls(port: number, connect: TlsConnect, servername?: string): 
     // With TLS 1.3 a client learns after its handshake that the server did not take its certificate.
     socket.on("close", () => (text.endsWith("hello") ? resolve(shown) : reject(new Error("hung up"))));
   });
+}
+
+/** For a server of Node's own that shows a certificate. */
+export function serverOptions({ certFile, keyFile }: CertificateFiles): TlsOptions {
+  return { cert: readFileSync(certFile), key: readFileSync(keyFile) };
 }

@@ -3,7 +3,8 @@ import { expect, test, vi } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { selfSigned } from "../../../server/host/self-signed.ts";
-import { clientTls, ServerTls } from "../../../server/host/tls-files.ts";
+import { clientTls } from "../../../server/host/tls-files.ts";
+import { serverOptions } from "../../support/tls-port.ts";
 import { memberId } from "../../../server/volume/member-id.ts";
 import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
@@ -99,7 +100,7 @@ async function verified(): Promise<Security> {
       `--peer-trusted-ca-file=${trustedCaFile}`,
       "--peer-client-cert-auth",
     ],
-    tls: { server: new ServerTls(files, silentLogger).options, client: clientTls(files, silentLogger) },
+    tls: { server: serverOptions(files), client: clientTls(files, silentLogger) },
   };
 }
 
@@ -113,7 +114,7 @@ async function madeOnTheSpot(): Promise<Security> {
   };
   const files = await selfSigned(options);
   const client = clientTls(files, silentLogger, { isVerified: false });
-  return { flags: ["--peer-auto-tls"], tls: { server: new ServerTls(files, silentLogger).options, client } };
+  return { flags: ["--peer-auto-tls"], tls: { server: serverOptions(files), client } };
 }
 
 test.each<[string, () => Promise<Security>]>([

@@ -29,9 +29,11 @@ test("handshakes that come together begin in turns of their own, and whoever lea
   const begun: number[] = [];
   const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };
   const listener = new SharedListener(ignored, {
-    options: tls.options,
     refusalOf: (socket) => tls.refusalOf(socket),
-    attach: (server) => server.on("connection", () => begun.push(turn)),
+    accept: (plain, protocols, next) => {
+      begun.push(turn);
+      return tls.accept(plain, protocols, next);
+    },
   });
   await listener.listen({ host: "127.0.0.1", port: 0 });
   let isOver = false;

@@ -10,7 +10,8 @@ import { nodeClock } from "../../../server/host/node-clock.ts";
 import { selfSigned } from "../../../server/host/self-signed.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { ServerTls, clientTls } from "../../../server/host/tls-files.ts";
+import { clientTls } from "../../../server/host/tls-files.ts";
+import { serverOptions } from "../../support/tls-port.ts";
 import { connectedPair, heartbeat, silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
@@ -56,8 +57,7 @@ test("a validity of no years is refused", async () => {
 
 test("curl trusts it when it is told to, and not otherwise", async () => {
   const files = await make(tempFolder());
-  const tls = new ServerTls(files, silentLogger);
-  const server = createServer(tls.options, (_request, response) => response.end("hello"));
+  const server = createServer(serverOptions(files), (_request, response) => response.end("hello"));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
   const url = `https://127.0.0.1:${String((server.address() as AddressInfo).port)}/`;
@@ -69,7 +69,7 @@ test("curl trusts it when it is told to, and not otherwise", async () => {
 
 test("members with certificates of their own making talk to each other unverified", async () => {
   const files = await make(tempFolder());
-  const server = new ServerTls(files, silentLogger).options;
+  const server = serverOptions(files);
   const client = clientTls(files, silentLogger, { isVerified: false });
   const dialTimeoutMs = 30_000;
   const [one, two] = await connectedPair({ tls: { server, client } });

@@ -2,9 +2,9 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect, TLSSocket } from "node:tls";
+import { connect } from "node:tls";
 import { promisify } from "node:util";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import { TlsFileError } from "../../../server/host/tls-material.ts";
 import { TestAuthority, type CertificateFiles } from "../../support/certificates.ts";
@@ -72,24 +72,6 @@ test("there is no second handshake, in which a client could show another certifi
     socket.renegotiate({}, resolve);
   });
   expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
-});
-
-test("a whole chain, which Node is slow to free, is not read for good certificates, and for strangers only so often", async () => {
-  const { folder, authority, server } = await chain();
-  const trustedCaFile = authority.caFile;
-  const { port } = await listenTls({ ...server, trustedCaFile });
-  const foreign = await TestAuthority.make(folder, "foreign");
-  const files = await foreign.issue("stranger", []);
-  appendFileSync(files.certFile, `\n${readFileSync(foreign.caFile, "latin1")}`.repeat(100));
-  const [own, stranger] = [client({ ...server, trustedCaFile }), client({ ...files, trustedCaFile })];
-  const reading = vi.spyOn(TLSSocket.prototype, "getPeerX509Certificate");
-  onTestFinished(() => reading.mockRestore());
-  await askTls(port, own);
-  expect(reading).not.toHaveBeenCalled();
-  for (let i = 0; i < 50; i++) await expect(askTls(port, stranger)).rejects.toThrow();
-  expect(reading.mock.calls.length).toBeGreaterThan(0);
-  expect(reading.mock.calls.length).toBeLessThan(45);
-  expect(await askTls(port, own)).toBe("server");
 });
 
 test("versions below TLS 1.2 are refused", async () => {

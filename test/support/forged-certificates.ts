@@ -1,0 +1,63 @@
+import { checkPrimeSync, createECDH, generateKeyPairSync, sign, type KeyObject } from "node:crypto";
+
+/** An element of DER; strings are hexadecimal. */
+export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer {
+  const content = Buffer.concat(parts.map((part) => (typeof part === "string" ? Buffer.from(part, "hex") : part)));
+  const { length } = content;
+  const size = length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
+  return Buffer.concat([Buffer.of(tag), Buffer.from(size), content]);
+}
+
+const EC_KEY = der(6, "2a8648ce3d0201");
+const SIGNATURE = der(0x30, der(6, "2a8648ce3d040302"));
+export const IS_AUTHORITY = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
+export const NAMES_LOOPBACK = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
+
+export interface Party {
+  readonly name: string;
+  readonly privateKey: KeyObject;
+  readonly spki: Buffer;
+}
+
+export function party(name: string): Party {
+  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  return { name, privateKey, spki: publicKey.export({ type: "spki", format: "der" }) };
+}
+
+/** A certificate in PEM, put together by hand: no library makes what a hostile caller shows. */
+export function forge(subject: Party, issuer: Party, extensions: readonly Buffer[]): string {
+  const dates = der(0x30, der(23, Buffer.from("200101000000Z")), der(23, Buffer.from("490101000000Z")));
+  const more = der(0xa3, der(0x30, Buffer.concat(extensions)));
+  const signed = der(0x30, "a003020102020105", SIGNATURE, nameOf(issuer), dates, nameOf(subject), subject.spki, more);
+  const whole = der(0x30, signed, SIGNATURE, der(3, "00", sign("sha256", signed, issuer.privateKey)));
+  return `-----BEGIN CERTIFICATE-----\n${whole.toString("base64").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`;
+}
+
+function nameOf({ name }: Party): Buffer {
+  return der(0x30, der(0x31, der(0x30, der(6, "550403"), der(12, Buffer.from(name)))));
+}
+
+/** An extension that nobody knows, with a text in it. */
+export function quote(text: string): Buffer {
+  return der(0x30, der(6, "2a0304"), der(4, Buffer.from(`${"\n".repeat(300)}${text}`)));
+}
+
+/** Compressed points over a prime for which square roots are slow. */
+export function ownCurveKey(): Buffer {
+  let prime = (257n << 644n) + 1n;
+  while (!checkPrimeSync(prime)) prime += 2n << 644n;
+  const point = `02${"00".repeat(82)}`;
+  const field = der(0x30, der(6, "2a8648ce3d0101"), der(2, prime.toString(16)));
+  const curve = der(0x30, "020101", field, der(0x30, "040101040179"), der(4, point), "020107020101");
+  return der(0x30, der(0x30, EC_KEY, curve), der(3, "00", point));
+}
+
+export function compressedKey(): Buffer {
+  const point = createECDH("secp224r1").generateKeys("hex", "compressed");
+  return der(0x30, der(0x30, EC_KEY, der(6, "2b81040021")), der(3, "00", point));
+}
+
+export function rsaKey(modulusBytes: number, exponentBytes: number): Buffer {
+  const numbers = der(0x30, der(2, "7f".repeat(modulusBytes)), der(2, "71".repeat(exponentBytes)));
+  return der(0x30, der(0x30, der(6, "2a864886f70d010101"), "0500"), der(3, "00", numbers));
+}

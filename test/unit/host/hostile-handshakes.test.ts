@@ -1,0 +1,128 @@
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { connect as connectPlain, createServer as createPlainServer, type AddressInfo, type Server } from "node:net";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { clientTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
+import { compressedKey, forge, IS_AUTHORITY, NAMES_LOOPBACK, ownCurveKey } from "../../support/forged-certificates.ts";
+import { party, quote, rsaKey, type Party } from "../../support/forged-certificates.ts";
+import { silentLogger } from "../../support/peer-member.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+import { askTls, listenTls } from "../../support/tls-port.ts";
+
+const [root, upper, lower] = [party("authority"), party("upper"), party("lower")];
+const [member, stranger] = [party("member"), party("root")];
+const ROOT = forge(root, root, [IS_AUTHORITY]);
+const GOOD = forge(member, root, [NAMES_LOOPBACK]);
+const OUT_OF_ORDER =
+  forge(member, lower, [NAMES_LOOPBACK]) + forge(upper, root, [IS_AUTHORITY]) + forge(lower, upper, [IS_AUTHORITY]);
+
+const keyOf = ({ privateKey }: Party): string => privateKey.export({ type: "pkcs8", format: "pem" });
+const withKey = (spki: Buffer): string => GOOD + forge({ ...stranger, spki }, stranger, [IS_AUTHORITY]);
+
+function memberFiles(trusted = ROOT): TlsFiles {
+  const folder = tempFolder();
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  return { certFile: file("cert", GOOD), keyFile: file("key", keyOf(member)), trustedCaFile: file("ca", trusted) };
+}
+
+function caller(options: SecureContextOptions): TlsConnect {
+  const secureContext = createSecureContext({ key: keyOf(member), ...options });
+  return (to) => connect({ ...to, secureContext, rejectUnauthorized: false });
+}
+
+async function portOf(server: Server): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+/** A way to a port on which the caller's bytes come in small pieces. */
+function trickle(port: number): Promise<number> {
+  return portOf(
+    createPlainServer((near) => {
+      const far = connectPlain({ port, host: "127.0.0.1", noDelay: true });
+      far.on("error", () => near.destroy()).pipe(near);
+      const forward = async (): Promise<void> => {
+        for await (const chunk of near as AsyncIterable<Buffer>)
+          for (let at = 0; at < chunk.length; at += 47) await sleep(5, far.write(chunk.subarray(at, at + 47)));
+      };
+      forward().catch(() => far.destroy());
+    }),
+  );
+}
+
+const HOSTILE = [
+  [
+    "a forged certificate that quotes a good one",
+    stranger,
+    forge(stranger, stranger, [quote(GOOD)]),
+    "unknown authority",
+  ],
+  ["a compressed point", member, withKey(compressedKey()), "unsupported public key"],
+  ["a huge exponent", member, withKey(rsaKey(384, 384)), "unsupported public key"],
+  ["a huge modulus", member, withKey(rsaKey(2048, 3)), "unsupported public key"],
+  ["many certificates", member, GOOD + ROOT.repeat(17), "only that and its issuers"],
+  ["large certificates", member, GOOD + forge(upper, upper, [quote("x".repeat(30_000))]), "only that and its issuers"],
+] as const;
+
+describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
+  test.each(HOSTILE)("a client is refused for %s", async (_name, owner, cert, words) => {
+    const { port, rejections } = await listenTls(memberFiles());
+    await expect(askTls(port, caller({ maxVersion, cert, key: keyOf(owner) }))).rejects.toThrow();
+    await expect.poll(() => rejections).toEqual([expect.stringContaining(words)]);
+  });
+
+  test.each(HOSTILE)("a server is refused for %s", async (_name, owner, cert, words) => {
+    const port = await portOf(createServer({ maxVersion, cert, key: keyOf(owner) }, (socket) => socket.end("hello")));
+    await expect(askTls(port, clientTls(memberFiles(), silentLogger))).rejects.toThrow(words);
+  });
+
+  test("a key that is slow to decode is not decoded", async () => {
+    const { port } = await listenTls(memberFiles());
+    const cert = withKey(ownCurveKey());
+    const start = process.threadCpuUsage();
+    const hostile = caller({ maxVersion, cert, ciphers: "DEFAULT@SECLEVEL=0" });
+    const decoded = process.threadCpuUsage();
+    await expect(askTls(port, hostile)).rejects.toThrow();
+    expect(process.threadCpuUsage(decoded).user).toBeLessThan((decoded.user - start.user) / 2);
+  });
+
+  test("a good chain is found however records and packets cut it", async () => {
+    const { port } = await listenTls(memberFiles());
+    const good = caller({ maxVersion, cert: OUT_OF_ORDER });
+    const inSmallRecords: TlsConnect = (to) => {
+      const socket = good(to);
+      socket.setMaxSendFragment(512);
+      return socket;
+    };
+    expect(await askTls(await trickle(port), inSmallRecords)).toBe("member");
+  });
+
+  test("either of two authorities of one name vouches, also if the handshake comes in pieces", async () => {
+    const twin = party(root.name);
+    const { port } = await listenTls(memberFiles(ROOT + forge(twin, twin, [IS_AUTHORITY])));
+    for (const issuer of [root, twin])
+      expect(
+        await askTls(await trickle(port), caller({ maxVersion, cert: forge(member, issuer, [NAMES_LOOPBACK]) })),
+      ).toBe("member");
+  });
+});
+
+test.each<SecureContextOptions>([
+  { ciphers: "TLS_AES_128_GCM_SHA256" },
+  { ciphers: "TLS_AES_256_GCM_SHA384" },
+  { ciphers: "TLS_CHACHA20_POLY1305_SHA256" },
+  // The first key share is of no use to the other side, which asks for a second hello.
+  { ecdhCurve: "ffdhe4096:P-384" },
+])("certificates are found on both sides with %o", async (options) => {
+  const files = memberFiles();
+  expect(await askTls((await listenTls(files)).port, caller({ ...options, cert: GOOD }))).toBe("member");
+  const server = createServer({ ...options, cert: GOOD, key: keyOf(member) }, (socket) => socket.resume().end("hello"));
+  expect(await askTls(await portOf(server), clientTls(files, silentLogger))).toBe("member");
+});
