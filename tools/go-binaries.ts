@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { cacheFolder } from "./cache-folder.ts";
 import { condaPrograms } from "./conda-programs.ts";
 import type { Released } from "./downloads/released-file.ts";
@@ -9,6 +9,8 @@ import { releasedPrograms } from "./downloads/released-programs.ts";
 /** Programs that are built together from the Go module proxy, in a go.mod of their own: the requirements of others would collide. */
 export interface GoModule {
   readonly name: string;
+  /** Whether its programs have a folder of that name to themselves, so that several releases can be kept. */
+  readonly hasOwnFolder?: boolean;
   /** What `go get` is asked for, each as `path@version`. */
   readonly require: readonly string[];
   /** A module whose go.mod points at folders beside itself (`=> ./staging/…`); they are published as v0.<minor>.<patch>. */
@@ -32,9 +34,14 @@ export interface GoProgram {
   readonly seconds: number;
 }
 
-/** The folder in which all programs end up. */
+/** The folder in which programs end up. */
 export function binFolder(): string {
   return join(cacheFolder(), "bin");
+}
+
+/** Where a program of a module is once it has been fetched. */
+export function programPath(module: GoModule, name: string): string {
+  return join(binFolder(), module.hasOwnFolder === true ? module.name : "", name);
 }
 
 /** Gets what is missing or of another version: from its release, else from conda-forge, else from source. Gives the folder of the programs. */
@@ -56,8 +63,12 @@ export function goBinaries(modules: readonly GoModule[]): string {
 
 /** The path of one program, for those who need none of the others. */
 export function goBinary(modules: readonly GoModule[], program: string): string {
-  const only = modules.map((module) => ({ ...module, builds: module.builds.filter(({ name }) => name === program) }));
-  return join(goBinaries(only), program);
+  const only = modules
+    .map((module) => ({ ...module, builds: module.builds.filter(({ name }) => name === program) }))
+    .find(({ builds }) => builds.length > 0);
+  if (!only) throw new Error(`no module builds ${program}`);
+  goBinaries([only]);
+  return programPath(only, program);
 }
 
 /** The folder with the sources of one module, fetched if need be. */
@@ -74,13 +85,13 @@ function origin({ require, ldflags, tags = "", sources = [] }: GoModule): string
   return `${[...built, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
 }
 
-function originFile(name: string): string {
-  return join(cacheFolder(), "go", `${name}.origin`);
+function originFile(module: GoModule, name: string): string {
+  return join(cacheFolder(), "go", `${module.hasOwnFolder === true ? `${module.name}-` : ""}${name}.origin`);
 }
 
 function isMissing(module: GoModule, name: string): boolean {
-  if (!existsSync(join(binFolder(), name)) || !existsSync(originFile(name))) return true;
-  return readFileSync(originFile(name), "utf8") !== origin(module);
+  if (!existsSync(programPath(module, name)) || !existsSync(originFile(module, name))) return true;
+  return readFileSync(originFile(module, name), "utf8") !== origin(module);
 }
 
 function download(module: GoModule): void {
@@ -153,8 +164,9 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
 function putProgram(module: GoModule, name: string, make: (fresh: string) => void): void {
   const fresh = join(binFolder(), `${name}.${String(process.pid)}.new`);
   make(fresh);
-  renameSync(fresh, join(binFolder(), name));
-  writeFileSync(originFile(name), origin(module));
+  mkdirSync(dirname(programPath(module, name)), { recursive: true });
+  renameSync(fresh, programPath(module, name));
+  writeFileSync(originFile(module, name), origin(module));
 }
 
 /** The `replace` lines which name the published release of every folder that the module's own go.mod points at. */

@@ -10,6 +10,8 @@ await runSteps([
   { name: "build", command: ["npm", "run", "--silent", "build"] },
   { name: "permits", command: ["node", "test/integration/permits.ts"] },
   { name: "etcd's own programs", command: ["node", "tools/etcd-binaries.ts"] },
+  // Building them takes longer than a test may.
+  { name: "Kubernetes' own programs", command: ["node", "tools/kubernetes/binaries.ts"] },
   {
     name: "files and snapshots beside real etcd",
     command: ["vitest", "run", "--config", "vitest.conformance.config.ts", "--reporter=default"],

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { kubernetesBinaries } from "../../tools/kubernetes/binaries.ts";
+import { kubernetesBinaries, kubernetesPath } from "../../tools/kubernetes/binaries.ts";
 import { freePorts } from "./free-ports.ts";
 import { waitUntil } from "./wait-until.ts";
 
@@ -39,10 +39,10 @@ export class BareApiServer {
     const store = `http://127.0.0.1:${String(client)}`;
     const processes = [
       startProcess(folder, join(bin, "etcd"), etcdFlags(folder, store, `http://127.0.0.1:${String(peer)}`)),
-      startProcess(folder, join(bin, "kube-apiserver"), apiServerFlags(folder, store, api)),
+      startProcess(folder, kubernetesPath("kube-apiserver"), apiServerFlags(folder, store, api)),
     ];
     writeFileSync(join(folder, "kubeconfig"), kubeconfig(api), { mode: 0o600 });
-    const server = new BareApiServer(folder, processes, join(bin, "kubectl"));
+    const server = new BareApiServer(folder, processes, kubernetesPath("kubectl"));
     try {
       await waitUntil(
         "the API server is ready",

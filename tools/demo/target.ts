@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { etcdctlBinary } from "../etcd-binaries.ts";
-import { clientBinary } from "../kubernetes/binaries.ts";
+import { kubernetesBinary } from "../kubernetes/binaries.ts";
 import { chooseHost, namedHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { kindDown, kindKubeconfig, kindObstacle, kindUp } from "./kind-cluster.ts";
@@ -121,8 +121,8 @@ async function ofContext(context: string, image: string | undefined): Promise<Ta
 
 /** The user's own kubectl and Helm, or else ours, for one context. */
 export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
-  const kubectl = { shown: "kubectl", path: onPath("kubectl") ?? clientBinary("kubectl") };
-  const helm = { shown: "helm", path: onPath("helm") ?? clientBinary("helm") };
+  const kubectl = { shown: "kubectl", path: onPath("kubectl") ?? kubernetesBinary("kubectl") };
+  const helm = { shown: "helm", path: onPath("helm") ?? kubernetesBinary("helm") };
   return {
     kubectl: { ...kubectl, args: [`--context=${context}`] },
     helm: { ...helm, args: [`--kube-context=${context}`] },

@@ -1,11 +1,13 @@
 import { join } from "node:path";
 import { corednsRelease, helmRelease, kubernetesRelease, versitygwRelease } from "../downloads/released-file.ts";
 import { releasedEtcdBinaries } from "../etcd-binaries.ts";
-import { goBinaries, goBinary, type GoModule, type GoProgram } from "../go-binaries.ts";
+import { goBinaries, goBinary, programPath, type GoModule, type GoProgram } from "../go-binaries.ts";
 
-/** 1.34 is the newest release whose kubelet also runs with cgroup v1, which many sandboxes still have. */
-const KUBERNETES = "v1.34.3";
-const NEWEST_KUBERNETES = "v1.37.2";
+const RELEASES: Readonly<Record<string, string>> = { "1.37": "v1.37.3", "1.34": "v1.34.3" };
+/** The release of Kubernetes for demo and tests. */
+export const KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? "1.37";
+const KUBERNETES = RELEASES[KUBERNETES_MINOR];
+if (KUBERNETES === undefined) throw new Error(`KVORUM_KUBERNETES has to be ${Object.keys(RELEASES).join(" or ")}`);
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
 const VERSITYGW = "v1.8.0";
@@ -17,23 +19,26 @@ const kubernetes = (name: string, seconds: number): GoProgram => ({
 });
 const VERSION = "k8s.io/component-base/version";
 
+const KUBERNETES_MODULE: GoModule = {
+  name: `kubernetes-${KUBERNETES_MINOR}`,
+  hasOwnFolder: true,
+  require: [`k8s.io/kubernetes@${KUBERNETES}`],
+  staging: `k8s.io/kubernetes@${KUBERNETES}`,
+  ldflags: `-s -w -X ${VERSION}.gitVersion=${KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${KUBERNETES_MINOR.slice(2)}`,
+  released: kubernetesRelease(KUBERNETES),
+  conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${KUBERNETES.slice(1)}`),
+  builds: [
+    kubernetes("kube-apiserver", 220),
+    kubernetes("kube-controller-manager", 30),
+    kubernetes("kube-scheduler", 10),
+    kubernetes("kubelet", 40),
+    kubernetes("kube-proxy", 10),
+    kubernetes("kubectl", 30),
+  ],
+};
+
 const MODULES: readonly GoModule[] = [
-  {
-    name: "kubernetes",
-    require: [`k8s.io/kubernetes@${KUBERNETES}`],
-    staging: `k8s.io/kubernetes@${KUBERNETES}`,
-    ldflags: `-s -w -X ${VERSION}.gitVersion=${KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=34`,
-    released: kubernetesRelease(KUBERNETES),
-    conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${KUBERNETES.slice(1)}`),
-    builds: [
-      kubernetes("kube-apiserver", 220),
-      kubernetes("kube-controller-manager", 30),
-      kubernetes("kube-scheduler", 10),
-      kubernetes("kubelet", 40),
-      kubernetes("kube-proxy", 10),
-      kubernetes("kubectl", 30),
-    ],
-  },
+  KUBERNETES_MODULE,
   {
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
@@ -63,24 +68,15 @@ const MODULES: readonly GoModule[] = [
   },
 ];
 
-/** The folder with Kubernetes' own programs, CoreDNS, Helm, an S3 gateway and etcd; downloads or builds what is missing, once. */
+/** Downloads or builds what is missing of Kubernetes, CoreDNS, Helm, an S3 gateway and etcd. Gives the folder of all but the first. */
 export function kubernetesBinaries(): string {
   goBinaries(MODULES);
   return releasedEtcdBinaries();
 }
 
-/** The API server of the newest Kubernetes. */
-export function newestApiServer(): string {
-  const name = "kube-apiserver-1.37";
-  const module: GoModule = {
-    name: "kubernetes-1.37",
-    require: [`k8s.io/kubernetes@${NEWEST_KUBERNETES}`],
-    staging: `k8s.io/kubernetes@${NEWEST_KUBERNETES}`,
-    ldflags: `-s -w -X ${VERSION}.gitVersion=${NEWEST_KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=37`,
-    released: (_name, architecture) => kubernetesRelease(NEWEST_KUBERNETES)("kube-apiserver", architecture),
-    builds: [{ ...kubernetes("kube-apiserver", 220), name }],
-  };
-  return goBinary([module], name);
+/** Where `kubernetesBinaries` puts one of Kubernetes' own programs. */
+export function kubernetesPath(name: string): string {
+  return programPath(KUBERNETES_MODULE, name);
 }
 
 /** The program of the S3 gateway alone, for tests that need no Kubernetes. */
@@ -88,8 +84,8 @@ export function s3GatewayBinary(): string {
   return goBinary(MODULES, "versitygw");
 }
 
-/** One of the clients alone, for those who start no Kubernetes. */
-export function clientBinary(name: "helm" | "kubectl"): string {
+/** One program alone, for those who start no whole Kubernetes. */
+export function kubernetesBinary(name: string): string {
   return goBinary(MODULES, name);
 }
 

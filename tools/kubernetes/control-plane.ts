@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { binFolder } from "../go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
+import { kubernetesPath } from "./binaries.ts";
 import { kubeconfigOf } from "./certificates.ts";
 import { addresses, pkiFolder, stateFolder } from "./places.ts";
 import type { Program } from "./program.ts";
@@ -11,7 +12,6 @@ export const STORES = ["etcd", "kvorum"] as const;
 export type Store = (typeof STORES)[number];
 
 const pki = (file: string): string => join(pkiFolder, file);
-const bin = (name: string): string => join(binFolder(), name);
 
 /** The store under the API server. */
 export function storeProgram(store: Store): Program {
@@ -21,7 +21,7 @@ export function storeProgram(store: Store): Program {
   return {
     name: "etcd",
     command: [
-      store === "kvorum" ? ours : bin("etcd"),
+      store === "kvorum" ? ours : join(binFolder(), "etcd"),
       `--data-dir=${join(stateFolder, "etcd")}`,
       "--listen-client-urls=http://127.0.0.1:2379",
       "--advertise-client-urls=http://127.0.0.1:2379",
@@ -35,7 +35,7 @@ export function storeProgram(store: Store): Program {
 export const apiServer: Program = {
   name: "kube-apiserver",
   command: [
-    bin("kube-apiserver"),
+    kubernetesPath("kube-apiserver"),
     "--etcd-servers=http://127.0.0.1:2379",
     "--secure-port=6443",
     `--advertise-address=${addresses.node}`,
@@ -59,7 +59,7 @@ export const apiServer: Program = {
 export const controllerManager: Program = {
   name: "kube-controller-manager",
   command: [
-    bin("kube-controller-manager"),
+    kubernetesPath("kube-controller-manager"),
     `--kubeconfig=${kubeconfigOf("controller-manager")}`,
     "--use-service-account-credentials",
     `--service-account-private-key-file=${pki("sa.key")}`,
@@ -74,7 +74,7 @@ export const controllerManager: Program = {
 export const scheduler: Program = {
   name: "kube-scheduler",
   command: [
-    bin("kube-scheduler"),
+    kubernetesPath("kube-scheduler"),
     `--kubeconfig=${kubeconfigOf("scheduler")}`,
     "--leader-elect=false",
     "--bind-address=127.0.0.1",

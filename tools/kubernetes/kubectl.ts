@@ -1,7 +1,6 @@
 import { execFile } from "node:child_process";
-import { join } from "node:path";
 import { promisify } from "node:util";
-import { binFolder } from "../go-binaries.ts";
+import { kubernetesPath } from "./binaries.ts";
 import { kubeconfigPath } from "./places.ts";
 
 const run = promisify(execFile);
@@ -9,7 +8,7 @@ const COMMAND_LIMIT_MS = 120_000;
 const OUTPUT_LIMIT_BYTES = 64 << 20;
 
 /** The kubectl of the cluster's own release. */
-export const kubectlPath = join(binFolder(), "kubectl");
+export const kubectlPath = kubernetesPath("kubectl");
 
 /** Runs kubectl as the cluster's administrator and gives what it printed. */
 export async function kubectl(...args: readonly string[]): Promise<string> {

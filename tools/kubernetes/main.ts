@@ -6,7 +6,8 @@ import { status } from "./status.ts";
 
 /** `node tools/kubernetes/main.ts`: a Kubernetes to try things on, which goes without a trace. */
 const NEEDS = `
-Needs Linux, root, Go 1.24 and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.34.
+Needs Linux, root, Go 1.24 and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37
+(1.34 with KVORUM_KUBERNETES=1.34).
 Where its releases are out of reach it is built from source:
 about ten minutes on two cores, or three if micromamba, mamba or conda is there, which fetches most of it from conda-forge.
 Each later one takes some ten seconds.

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { binFolder } from "../go-binaries.ts";
+import { kubernetesPath } from "./binaries.ts";
 import { kubeconfigOf } from "./certificates.ts";
 import { addresses, containerdSocket, logFolder, nodeName, pkiFolder, stateFolder } from "./places.ts";
 import type { Program } from "./program.ts";
@@ -17,7 +17,7 @@ export const containerd: Program = {
 export const kubelet: Program = {
   name: "kubelet",
   command: [
-    join(binFolder(), "kubelet"),
+    kubernetesPath("kubelet"),
     `--config=${inState("kubelet.yaml")}`,
     `--kubeconfig=${kubeconfigOf("node")}`,
     `--node-ip=${addresses.node}`,
@@ -30,7 +30,7 @@ export const kubelet: Program = {
 export const kubeProxy: Program = {
   name: "kube-proxy",
   command: [
-    join(binFolder(), "kube-proxy"),
+    kubernetesPath("kube-proxy"),
     `--kubeconfig=${kubeconfigOf("proxy")}`,
     `--cluster-cidr=${addresses.pods}`,
     `--hostname-override=${nodeName}`,
@@ -96,6 +96,8 @@ function kubeletConfig(): object {
     containerRuntimeEndpoint: `unix://${containerdSocket}`,
     clusterDNS: [addresses.dnsService],
     clusterDomain: "cluster.local",
+    // Many sandboxes have no other.
+    failCgroupV1: false,
     failSwapOn: false,
     resolvConf: inState("resolv.conf"),
     podLogsDir: join(logFolder, "pods"),

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { buildClientPackage } from "../client-package.ts";
 import { fileSha256 } from "../file-sha256.ts";
-import { clientBinary } from "../kubernetes/binaries.ts";
+import { kubernetesBinary } from "../kubernetes/binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
 /** Writes kvorum-VERSION.tgz: the chart, with the release's image as its default. */
@@ -14,7 +14,7 @@ export function packChart(image: string, work: string, folder: string): void {
   const values = parseDocument(readFileSync(join(chart, "values.yaml"), "utf8"));
   values.setIn(["image", "repository"], image);
   writeFileSync(join(chart, "values.yaml"), values.toString());
-  execFileSync(clientBinary("helm"), ["package", chart, "--destination", folder]);
+  execFileSync(kubernetesBinary("helm"), ["package", chart, "--destination", folder]);
 }
 
 /** Writes kvorum-client-VERSION.tgz, for `npm install` and `npm publish`. */

@@ -8,7 +8,7 @@ metadata:
 spec:
   containers:
     - name: kube-apiserver
-      image: registry.k8s.io/kube-apiserver:v1.34.3
+      image: registry.k8s.io/kube-apiserver:v1.37.3
       command:
         - kube-apiserver
         - --etcd-servers=$(ETCD_ENDPOINTS)

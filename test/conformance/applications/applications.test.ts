@@ -5,15 +5,11 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KeySpace } from "../../../server/client/key-space.ts";
-import { newestApiServer } from "../../../tools/kubernetes/binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { configFolder, runExample } from "./example-pod.ts";
-
-/** `npm run verify` asks for the newest, which may have to be built. */
-const apiServer = process.env["KVORUM_KUBERNETES"] === "newest" ? newestApiServer() : undefined;
 
 /** The answer's text; undefined while nobody listens. */
 function textOf(url: string): Promise<string | undefined> {
@@ -37,7 +33,6 @@ test("the example of a Kubernetes API server keeps its objects in a member that 
   writeFileSync(join(folder, "service-account.key"), privateKey, { mode: 0o600 });
   const [port = 0] = await freePorts(1);
   runExample("client-kube-apiserver", {
-    binary: apiServer,
     endpoints: endpoint,
     folders: { "/etc/etcd": mountedSecret(secrets.Connection), "/etc/control-plane": folder, "/tmp": folder },
     flags: [`--secure-port=${String(port)}`, "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1"],

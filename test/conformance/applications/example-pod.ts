@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { kubernetesBinaries } from "../../../tools/kubernetes/binaries.ts";
+import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { atEnd } from "../../support/lifetime.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -18,8 +18,6 @@ export interface Surroundings {
   readonly endpoints: string;
   /** The folder that stands for each that the pod mounts. */
   readonly folders: Readonly<Record<string, string>>;
-  /** Another build of the program. */
-  readonly binary?: string | undefined;
   /** After the flags of the example. */
   readonly flags: readonly string[];
 }
@@ -39,10 +37,10 @@ export function configFolder(name: string, folders: Surroundings["folders"]): st
 }
 
 /** Runs what the example's pod runs, from the real program; it ends with the test. */
-export function runExample(name: string, { endpoints, folders, flags, binary }: Surroundings): void {
+export function runExample(name: string, { endpoints, folders, flags }: Surroundings): void {
   const [program = "", ...args] = exampleObjects(name).flatMap(({ spec }) => spec?.containers[0].command ?? []);
   const given = args.map((arg) => moved(arg.replace("$(ETCD_ENDPOINTS)", endpoints), folders));
-  const child = spawn(binary ?? join(kubernetesBinaries(), program.replace("/", "")), [...given, ...flags], {
+  const child = spawn(kubernetesBinary(program.replace("/", "")), [...given, ...flags], {
     env: { ...process.env, ETCD_ENDPOINTS: endpoints },
     stdio: "ignore",
   });

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { kubernetesBinaries } from "../../../tools/kubernetes/binaries.ts";
+import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { processMark } from "../../../tools/kubernetes/process-start.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
@@ -24,7 +24,7 @@ export class ControlPlaneProgram {
     this.name = name;
     this.logPath = join(folder, `${name}.log`);
     const log = openSync(this.logPath, "w");
-    this.#child = spawn(join(kubernetesBinaries(), name), flags, { stdio: ["ignore", log, log] });
+    this.#child = spawn(kubernetesBinary(name), flags, { stdio: ["ignore", log, log] });
     closeSync(log);
     running.add(this.#child);
     this.#child.once("exit", () => {
