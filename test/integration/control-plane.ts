@@ -2,14 +2,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { TestAuthority } from "../support/certificates.ts";
 import { Cluster } from "../support/cluster.ts";
-import type { ClientTls } from "../support/etcd-client.ts";
 import { harnessArguments } from "../support/harness-arguments.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { SERVER_HELP } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
-import { startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
+import { makeStoreCertificate, startControlPlane, type ControlPlane } from "./control-plane/start-control-plane.ts";
 import {
   judgeRun,
   killsAreDone,
@@ -93,12 +91,6 @@ await verdicts.conclude(async () => {
     else rmSync(folder, { recursive: true, force: true });
   }
 });
-
-async function makeStoreCertificate(folder: string): Promise<ClientTls> {
-  const authority = await TestAuthority.make(folder, "store");
-  const files = await authority.issue("member", ["127.0.0.1", "localhost"]);
-  return { caFile: authority.caFile, ...files };
-}
 
 async function controlPlane(cluster: Cluster, plane: ControlPlane): Promise<void> {
   const run = await prepareRun(options, cluster, plane);

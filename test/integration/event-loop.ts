@@ -13,7 +13,7 @@ import { WriteLoad } from "../support/write-load.ts";
 const HELP = `npm run event-loop -- [options]
 
 How late the event loop of a member is (p99.9 at most 10 ms, longest at most 50 ms) while, one after the other, its whole database
-is sent as a snapshot, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB;
+is sent as a snapshot and as a stream of keys, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB;
 500 writes a second go on all the time. By as much as a process that does nothing is late meanwhile, the member may be late, too.
 
   --keys N         keys of 1 KiB (default 1000000, about 1 GiB)
@@ -46,6 +46,7 @@ const READERS = 10;
 /** 5 MB of keys and values. */
 const KEYS_PER_RANGE = 5000;
 const READING_MS = 20_000;
+const STREAM_HEAP_BYTES = 16 * 1024 * 1024;
 const IDLE_MS = 5000;
 const LONG_CALL_MS = 600_000;
 /** Room for all keys twice. */
@@ -96,6 +97,7 @@ async function measure(member: ClusterMember, watch: LatenessWatch): Promise<boo
       for await (const { blob } of client.maintenance.snapshot({})) size += blob.length;
       console.log(`     snapshot of ${mebibytes(size)}`);
     });
+    await during("RangeStream of all keys", () => streamAll(member));
     const { header } = await member.client.status();
     await during("compaction", () =>
       client.kv.compact({ revision: header?.revision ?? 0n, physical: true }, { timeoutMs: LONG_CALL_MS }),
@@ -141,6 +143,24 @@ async function fill(member: ClusterMember, count: number): Promise<void> {
 
 function keyOf(n: number): string {
   return `filled/${String(n).padStart(10, "0")}`;
+}
+
+async function streamAll({ client, clientUrl }: ClusterMember): Promise<void> {
+  const heapBytes = async (): Promise<number> => {
+    const { memstats } = (await (await fetch(`${clientUrl}/debug/vars`)).json()) as { memstats: { HeapAlloc: number } };
+    return memstats.HeapAlloc;
+  };
+  const before = await heapBytes();
+  let [most, count] = [before, 0];
+  const all = { key: bytes("filled/"), rangeEnd: bytes("filled0") };
+  for await (const { rangeResponse } of client.stream(KV.method.rangeStream, all)) {
+    count += rangeResponse?.kvs.length ?? 0;
+    most = Math.max(most, await heapBytes());
+  }
+  verdicts.check(
+    count === keys && most - before < STREAM_HEAP_BYTES,
+    `${String(count)} keys are streamed with at most ${mebibytes(most - before)} more in the heap`,
+  );
 }
 
 async function readRanges(member: ClusterMember): Promise<void> {

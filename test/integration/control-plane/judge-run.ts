@@ -2,6 +2,7 @@ import { bytes, EtcdClient } from "../../support/etcd-client.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { compareAllKeys, compareMembers, compareWatcher } from "./compare-views.ts";
 import type { ControlPlaneProgram } from "./control-plane-program.ts";
+import { judgeStreaming } from "./judge-streaming.ts";
 import { linesOf, logCounts } from "./log-counts.ts";
 import { metricSum, metricValues } from "./metric-values.ts";
 import { cacheFills, type Run } from "./run.ts";
@@ -18,6 +19,7 @@ export async function judgeRun(verdicts: Verdicts, run: Run): Promise<void> {
   await membersAgree(verdicts, run);
   await cachesHeld(verdicts, run);
   await compacted(verdicts, run);
+  await judgeStreaming(verdicts, run.plane.api, run.plane.apiServer.log);
   judgeLog(verdicts, run.plane.apiServer.log);
 }
 

@@ -6,6 +6,7 @@ const PATTERNS = {
   "too old resource version": /too old resource version|required revision has been compacted/,
   "cache inconsistent": /Cache consistency check failed/,
   "cache check not possible": /Cache consistency check error/,
+  "fell back to pages": /does not support RangeStream/,
   "compaction failed": /compact failed/,
   "store said etcdserver: …": /etcdserver: /,
   "store not reached": /connection refused|connection reset|transport is closing|error reading from server/,

@@ -35,8 +35,15 @@ export interface ControlPlane {
   readonly scheduler: ControlPlaneProgram;
 }
 
-/** Starts all three; resolves once the API server is ready. */
-export async function startControlPlane(options: ControlPlaneOptions): Promise<ControlPlane> {
+/** One certificate for the members and their clients. */
+export async function makeStoreCertificate(folder: string): Promise<ClientTls> {
+  const authority = await TestAuthority.make(folder, "store");
+  const files = await authority.issue("member", ["127.0.0.1", "localhost"]);
+  return { caFile: authority.caFile, ...files };
+}
+
+/** Resolves once it is ready. */
+export async function startApiServer(options: ControlPlaneOptions, flags: readonly string[] = []) {
   const { folder } = options;
   const [port = 0] = await freePorts(1);
   const url = `https://127.0.0.1:${String(port)}`;
@@ -48,16 +55,24 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
   const apiServer = new ControlPlaneProgram(folder, "kube-apiserver", [
     ...serving,
     ...apiServerFlags(options, accountKey),
+    ...flags,
   ]);
   const api = new KubeApi({ url, caFile: authority.caFile, token: tokens.admin });
   await untilReady(api, apiServer);
   const kubeconfig = (user: User): string =>
     writeKubeconfig(folder, { url, caFile: authority.caFile, user, token: tokens[user] });
+  return { api, apiServer, kubeconfig, accountKey, caFile: authority.caFile };
+}
+
+/** Starts all three; resolves once the API server is ready. */
+export async function startControlPlane(options: ControlPlaneOptions): Promise<ControlPlane> {
+  const { folder } = options;
+  const { api, apiServer, kubeconfig, accountKey, caFile } = await startApiServer(options);
   const controllerManager = new ControlPlaneProgram(folder, "kube-controller-manager", [
     `--kubeconfig=${kubeconfig("system:kube-controller-manager")}`,
     "--use-service-account-credentials",
     `--service-account-private-key-file=${accountKey}`,
-    `--root-ca-file=${authority.caFile}`,
+    `--root-ca-file=${caFile}`,
     "--leader-elect=false",
     "--secure-port=0",
     // Its usual 20 calls a second would make a round of scaling a matter of its own patience.
@@ -95,6 +110,8 @@ function apiServerFlags(
     `--etcd-compaction-interval=${String(compactionMs)}ms`,
     // Short, so that leases of the store end within the run and take their events with them.
     "--event-ttl=60s",
+    // A fallback from RangeStream is logged at this level only.
+    "--vmodule=watcher=4,store=4",
     "--bind-address=127.0.0.1",
     // Of the range for documentation: it is written into an Endpoints object, and a loopback address is refused there.
     "--advertise-address=192.0.2.1",
