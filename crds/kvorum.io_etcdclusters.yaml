@@ -127,6 +127,12 @@ spec:
                     heartbeatInterval: 100ms
                     electionTimeout: 1s
                   properties:
+                    compatibility:
+                      type: string
+                      description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
+                      enum:
+                        - "3.6"
+                        - "3.7"
                     quotaBackendBytes:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
@@ -876,7 +882,11 @@ spec:
                 etcdVersion:
                   type: string
                   maxLength: 4096
-                  description: Level of etcd's API that the cluster agreed on.
+                  description: Release of etcd that the members stand in for; the lowest one while they differ.
+                storageVersion:
+                  type: string
+                  maxLength: 4096
+                  description: Release of etcd that the data need; the highest one among the members that answer.
                 endpoints:
                   type: object
                   description: How to reach the cluster.
@@ -1123,6 +1133,9 @@ spec:
             - rule: self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))
               message: "storage.size must not be less than the volumes have, because they cannot shrink: write status.volumeSize or more, or restore a backup into a smaller cluster"
               fieldPath: .spec.storage.size
+            - rule: "!(has(self.spec.server.compatibility) && self.spec.server.compatibility == '3.6') || (has(oldSelf.spec.server.compatibility) && oldSelf.spec.server.compatibility == '3.6') || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'"
+              message: "the data are of 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0"
+              fieldPath: .spec.server.compatibility
       subresources:
         status: {}
         scale:

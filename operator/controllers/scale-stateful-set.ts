@@ -1,5 +1,6 @@
 import { BRIEFLY } from "../kube/api-call.ts";
 import { statefulSetKind } from "../kube/kinds.ts";
+import { wantedRelease } from "../resources/etcd-release.ts";
 import { statefulSet } from "../resources/stateful-set.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
@@ -23,7 +24,7 @@ export async function scaleStatefulSet(
     const { account } = objectNames(world, cluster, live);
     const object = statefulSet(cluster, world.platform, {
       replicas,
-      settled: { account, tlsMode: nextTls(world, cluster, objects) },
+      settled: { account, tlsMode: nextTls(world, cluster, objects), release: wantedRelease(cluster, undefined) },
     });
     return applyPart(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
   }

@@ -56,6 +56,7 @@ export async function memberHealth(address: MemberAddress): Promise<MemberHealth
     healthy: refusal === undefined && leader !== 0n,
     version,
     etcdVersion: rest.version,
+    ...(rest.storageVersion && { storageVersion: rest.storageVersion }),
     dbSize: Number(rest.dbSize),
     dbSizeInUse: Number(rest.dbSizeInUse),
     revision: Number(header?.revision ?? 0n),

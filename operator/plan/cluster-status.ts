@@ -40,8 +40,9 @@ export function clusterStatus(
   const leader = leaderOf(observation);
   const table = memberTable(observation, before.members);
   const versions = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
-  const version = lowest(versions.map((each) => each.version).filter((each) => each !== ""));
-  const etcdVersion = lowest(versions.map((each) => each.etcdVersion));
+  const [version] = ascending(versions.map((each) => each.version).filter((each) => each !== ""));
+  const [etcdVersion] = ascending(versions.map((each) => each.etcdVersion));
+  const storageVersion = ascending(versions.flatMap((each) => each.storageVersion ?? [])).at(-1);
   const volumeSize = smallest(observation.claims);
   const lostAt = quorumLostAt(observation, decision);
   return {
@@ -60,6 +61,7 @@ export function clusterStatus(
     ...(volumeSize !== undefined && { volumeSize }),
     ...(version !== undefined && { version }),
     ...(etcdVersion !== undefined && { etcdVersion }),
+    ...(storageVersion !== undefined && { storageVersion }),
     ...(wanted.isRestricted && { restricted: true }),
     endpoints: endpointsOf(cluster, wanted),
     tls: {
@@ -127,11 +129,10 @@ function writtenOperation({ type, phase, target, memberId, podUid, startedMs, at
 }
 
 /** By their numbers: 0.10.0 is above 0.9.0. */
-function lowest(versions: readonly string[]): string | undefined {
-  const [first] = versions.toSorted((a, b) => {
+function ascending(versions: readonly string[]): readonly string[] {
+  return versions.toSorted((a, b) => {
     const [left, right] = [a, b].map((version) => version.split(/[.-]/).map(Number));
     const at = left?.findIndex((part, position) => part !== right?.[position]) ?? -1;
     return at < 0 ? 0 : (left?.[at] ?? 0) - (right?.[at] ?? 0);
   });
-  return first;
 }

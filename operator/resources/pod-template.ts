@@ -5,6 +5,7 @@ import type { TlsMode } from "../types/tls-schema.ts";
 import { commandWords, type Commanded } from "./command-words.ts";
 import { DATA_FOLDER } from "./backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume } from "./certificate-volume.ts";
+import { releaseArguments, type EtcdRelease } from "./etcd-release.ts";
 import { tlsArguments } from "./tls-mode.ts";
 import { peerNames } from "./cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "./kubernetes-objects.ts";
@@ -27,6 +28,8 @@ export interface SettledParts {
   readonly account?: string;
   /** How the members take clients for now; Disabled if nothing is said. */
   readonly tlsMode?: TlsMode;
+  /** 3.6 if nothing is said. */
+  readonly release?: EtcdRelease;
 }
 
 /** Tells Kubernetes what a member's pod is. It knows nothing of backups: a restore has filled its volume before. */
@@ -94,7 +97,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
 function memberCommand(
   cluster: EtcdCluster,
   { permitPublicKey }: Platform,
-  { quota, tlsMode = "Disabled" }: SettledParts,
+  { quota, tlsMode = "Disabled", release = "3.6" }: SettledParts,
 ): readonly string[] {
   const { metadata, spec } = cluster;
   return [
@@ -107,6 +110,7 @@ function memberCommand(
     ...tlsArguments(tlsMode),
     "--",
     ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${peerNames(metadata.name).join(",")}`]),
+    ...releaseArguments(release),
     ...serverArguments(spec, quota),
   ];
 }

@@ -1,6 +1,7 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { ANNOTATIONS } from "../types/names.ts";
+import { wantedRelease } from "./etcd-release.ts";
 import type { Platform } from "./platform.ts";
 import { podTemplate, type SettledParts } from "./pod-template.ts";
 import { quotaOf } from "./server-arguments.ts";
@@ -55,6 +56,7 @@ export function templateChange(
   const keptBytes = isSameSpec ? quotaOf(containers[0]?.command ?? []) : undefined;
   const fresh = (): SettledParts => ({
     quota: { diskBytes: diskBytes() },
+    release: wantedRelease(cluster, set.spec?.template),
     ...(account !== undefined && { account }),
     ...(tlsMode !== "Disabled" && { tlsMode }),
   });

@@ -107,7 +107,8 @@ export const ETCD_CLUSTER_STATUS = {
     },
     leader: text("The pod that leads."),
     version: text("Release of Kvorum that all members run; the lowest one while they differ."),
-    etcdVersion: text("Level of etcd's API that the cluster agreed on."),
+    etcdVersion: text("Release of etcd that the members stand in for; the lowest one while they differ."),
+    storageVersion: text("Release of etcd that the data need; the highest one among the members that answer."),
     endpoints: {
       type: "object",
       description: "How to reach the cluster.",

@@ -6,6 +6,7 @@ import { AGE, conditionColumn } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
 import type { CustomResource } from "./object-meta.ts";
+import { DOWNGRADE_COMES_FIRST } from "./server-schema.ts";
 import { VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
 
 /**
@@ -53,6 +54,7 @@ export const ETCD_CLUSTER: KindDefinition = {
         "its pods and Services are named after it, such as NAME-0 and NAME-client",
       ),
       VOLUMES_DO_NOT_SHRINK,
+      DOWNGRADE_COMES_FIRST,
     ],
   },
   columns: [

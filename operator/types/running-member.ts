@@ -13,6 +13,8 @@ export interface RunningMember {
   readonly version: string;
   /** Level of etcd's API. */
   readonly etcdVersion: string;
+  /** The release of etcd that its data need; a new member has none yet. */
+  readonly storageVersion?: string;
   readonly dbSize: number;
   readonly dbSizeInUse: number;
   readonly revision: number;

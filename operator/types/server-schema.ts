@@ -43,6 +43,12 @@ export const SERVER = {
   description: "How the server runs.",
   default: {},
   properties: {
+    compatibility: {
+      type: "string",
+      description:
+        "The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.",
+      enum: ["3.6", "3.7"],
+    },
     quotaBackendBytes: {
       ...QUANTITY,
       description:
@@ -83,3 +89,13 @@ export const SERVER = {
     },
   ],
 } as const satisfies Schema;
+
+const asks36 = (object: string): string =>
+  `(has(${object}.spec.server.compatibility) && ${object}.spec.server.compatibility == '3.6')`;
+
+/** A member of 3.6 does not start on data of 3.7. Only a change is refused, so the status can always be written. */
+export const DOWNGRADE_COMES_FIRST = {
+  rule: `!${asks36("self")} || ${asks36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,
+  message: "the data are of 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0",
+  fieldPath: ".spec.server.compatibility",
+} as const;

@@ -61,6 +61,9 @@ const OPERATORS_OWN: ReadonlySet<string> = new Set([
   "version",
 ]);
 
+/** The operator names every later release: a newer image alone must not raise the data of a cluster. */
+const UNSAID_RELEASE = "--compatibility=3.6";
+
 /** Where the peers of a member reach it. */
 export function peerUrlOf({ podName, peerHostSuffix, peerPort }: MemberPlace): string {
   return `http://${podName}.${peerHostSuffix}:${String(peerPort)}`;
@@ -75,7 +78,11 @@ export function memberConfig(
   etcdFlags: readonly string[],
 ): { readonly config: Config; readonly warnings: readonly ConfigWarning[] } {
   refuseOperatorsOwn(etcdFlags);
-  const loaded = loadConfig({ args: [...etcdFlags, ...derivedFlags(place)], env: {}, readFile: () => "" });
+  const loaded = loadConfig({
+    args: [UNSAID_RELEASE, ...etcdFlags, ...derivedFlags(place)],
+    env: {},
+    readFile: () => "",
+  });
   switch (loaded.kind) {
     case "run":
       return loaded;

@@ -3,6 +3,7 @@ import { apiServerDown } from "./scenarios/api-server-down.ts";
 import { backUpAndRestore } from "./scenarios/back-up-and-restore.ts";
 import { badImage } from "./scenarios/bad-image.ts";
 import { changeAuthority } from "./scenarios/change-authority.ts";
+import { changeRelease } from "./scenarios/change-release.ts";
 import { createThree } from "./scenarios/create-three.ts";
 import { deleteByMistake } from "./scenarios/delete-by-mistake.ts";
 import { deleteAllPods } from "./scenarios/delete-all-pods.ts";
@@ -59,6 +60,7 @@ export const ALL: readonly Scenario[] = [
   loseTheQuorum,
   deleteAllPods,
   rollOut,
+  changeRelease,
   badImage,
   forbidParallelBackups,
   deleteCluster,

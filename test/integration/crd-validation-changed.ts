@@ -52,6 +52,13 @@ export const CHANGED: readonly ChangedRow[] = [
     { volumeSize: "20Gi" },
   ),
   row(
+    "etcd 3.6 on data of 3.7",
+    cluster({}, "raised"),
+    { spec: { server: { compatibility: "3.6" } } },
+    "etcdctl downgrade enable 3.6",
+    { storageVersion: "3.7.0" },
+  ),
+  row(
     "another StorageClass",
     cluster({ storage: { storageClassName: "fast" } }, "c4"),
     { spec: { storage: { storageClassName: "slow" } } },

@@ -225,6 +225,12 @@ spec:
                         heartbeatInterval: 100ms
                         electionTimeout: 1s
                       properties:
+                        compatibility:
+                          type: string
+                          description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
+                          enum:
+                            - "3.6"
+                            - "3.7"
                         quotaBackendBytes:
                           x-kubernetes-int-or-string: true
                           maxLength: 32

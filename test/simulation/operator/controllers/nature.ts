@@ -1,3 +1,4 @@
+import { releaseOf } from "../../../../operator/resources/etcd-release.ts";
 import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
@@ -179,8 +180,9 @@ export class Nature {
     const cluster = labels?.[LABELS.cluster] ?? "";
     const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
     if (!disk) return undefined;
+    const release = releaseOf({ spec: { containers } });
     const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
-    this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk });
+    this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release });
     this.#objects.setStatus("pods", name, { phase: "Running", podIP: ip, conditions: [this.#ready(false)] });
     return `${name} is up`;
   }

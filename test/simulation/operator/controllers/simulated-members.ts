@@ -1,3 +1,4 @@
+import type { EtcdRelease } from "../../../../operator/resources/etcd-release.ts";
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { PeerAnswer } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
@@ -31,6 +32,7 @@ export interface PodProcess {
   /** The life of the cluster whose data it serves. */
   readonly clusterUid: string;
   readonly disk: Disk;
+  readonly release: EtcdRelease;
 }
 
 const NAMESPACE = "ns";
@@ -244,7 +246,7 @@ export class SimulatedMembers {
     const process = this.processes.get(new URL(endpoint).hostname);
     const raft = process && this.rafts.get(process.clusterUid);
     const id = process?.disk.memberId;
-    return raft && id !== undefined && raft.find(id) ? { raft, id } : undefined;
+    return raft && id !== undefined && raft.find(id) ? { raft, id, release: process.release } : undefined;
   }
 }
 
@@ -256,6 +258,7 @@ function isPrepared({ clusterUid, disk }: PodProcess): boolean {
 interface AskedMember {
   readonly raft: SimulatedRaft;
   readonly id: HexId;
+  readonly release: EtcdRelease;
 }
 
 function served<T>(raft: SimulatedRaft, answer: () => T): T {
@@ -263,13 +266,13 @@ function served<T>(raft: SimulatedRaft, answer: () => T): T {
   return answer();
 }
 
-function statusOf({ raft, id }: AskedMember): object {
+function statusOf({ raft, id, release }: AskedMember): object {
   return {
     header: { memberId: idOfHex(id), clusterId: idOfHex(raft.clusterId) },
     leader: raft.isServing ? (idOfHex(raft.leader ?? "") ?? 0n) : 0n,
     isLearner: raft.find(id)?.isLearner ?? false,
     errors: [],
-    version: "3.6.0",
+    version: `${release}.0`,
     dbSize: 4096n,
     dbSizeInUse: 4096n,
     raftTerm: BigInt(raft.term),

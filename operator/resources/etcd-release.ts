@@ -1,0 +1,27 @@
+import { wasFounded } from "../types/cluster-life.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { commandWords, type Commanded } from "./command-words.ts";
+
+/** The release of etcd that members stand in for. */
+export type EtcdRelease = NonNullable<EtcdCluster["spec"]["server"]["compatibility"]>;
+
+const FLAG_3_7 = "--compatibility=3.7";
+
+/** Nothing for 3.6: pods from before there was a choice stay as they are. */
+export function releaseArguments(release: EtcdRelease): readonly string[] {
+  return release === "3.7" ? [FLAG_3_7] : [];
+}
+
+export function releaseOf(pod: Commanded): EtcdRelease {
+  return commandWords(pod).includes(FLAG_3_7) ? "3.7" : "3.6";
+}
+
+/**
+ * New clusters get the newest. Others stay as they are until the spec says otherwise, because the data rise with the last member
+ * and cannot simply go back. The template says how they are, and the status if the StatefulSet is gone.
+ */
+export function wantedRelease(cluster: EtcdCluster, template: Commanded | undefined): EtcdRelease {
+  const told = cluster.spec.server.compatibility ?? (template && releaseOf(template));
+  if (told !== undefined) return told;
+  return !wasFounded(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "3.7" : "3.6";
+}

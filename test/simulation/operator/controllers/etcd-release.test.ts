@@ -1,0 +1,45 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { releaseOf } from "../../../../operator/resources/etcd-release.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster } from "./situations.ts";
+
+const SPEC = { replicas: 1, storage: { size: "1Gi" } } as const;
+let simulation: Simulation;
+/** All releases that any pod has had. */
+let seen: Set<string>;
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  seen = new Set();
+  simulation.kube.store.onChange(() => {
+    for (const pod of simulation.objects.list("pods")) seen.add(releaseOf(pod as never));
+  });
+});
+afterEach(() => simulation.stop());
+
+async function lives(spec: object): Promise<void> {
+  simulation.objects.patch("clusters", "x", { spec });
+  await simulation.untilAtRest("that is all", () => true);
+}
+
+async function losesItsStatefulSet(): Promise<void> {
+  await lives({ replicas: 0 });
+  simulation.objects.delete("statefulSets", "x");
+  await lives({ replicas: 1 });
+}
+
+test("a new cluster stands in for etcd 3.7, whatever becomes of its StatefulSet", async () => {
+  await healthyCluster(simulation, SPEC);
+  await losesItsStatefulSet();
+  expect([...seen]).toEqual(["3.7"]);
+});
+
+test("a cluster of 3.6 rises only when its spec says so, and does not fall when that is taken out", async () => {
+  await healthyCluster(simulation, { ...SPEC, server: { compatibility: "3.6" } });
+  await lives({ server: { compatibility: null } });
+  await losesItsStatefulSet();
+  expect([...seen]).toEqual(["3.6"]);
+  await lives({ server: { compatibility: "3.7" } });
+  await lives({ server: { compatibility: null } });
+  expect(simulation.cluster().status?.etcdVersion).toBe("3.7.0");
+});
