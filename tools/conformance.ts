@@ -18,13 +18,14 @@ import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "./etcd
 import { repositoryRoot } from "./repository-root.ts";
 import { parseSkipList, skipRegex, type Skipped } from "./skip-list.ts";
 import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
+import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run conformance`: etcd's own black-box suites (3.6.16, and `common` of 3.7.4) against dist/bin/etcd. The cases that have to pass are
+ * `npm run conformance`: etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. The cases that have to pass are
  * listed in test/conformance/etcd-SUITE.txt; one that fails or is missing from the run fails it. What only etcd's own
  * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason.
  */
-const SUITES = ["common", "e2e", "common-3.7"] as const;
+const SUITES = ["common", "e2e", "common-3.7", "e2e-3.7"] as const;
 type Suite = (typeof SUITES)[number];
 
 const { values: options } = parseArgs({
@@ -39,7 +40,7 @@ const { values: options } = parseArgs({
 const chosen = SUITES.find((name) => name === options.suite);
 
 if (options.help) {
-  console.log(`npm run conformance [-- --suite common|e2e|common-3.7] [--run REGEX] [--bin FOLDER] [--record]
+  console.log(`npm run conformance [-- --suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then
@@ -60,14 +61,14 @@ function run(suite: Suite): number {
   const folder = binFolder(suite);
   const work = join(cacheFolder(), "etcd-suite");
   mkdirSync(work, { recursive: true });
-  if (suite === "e2e") layOutSources(work);
+  if (suite.startsWith("e2e")) layOutSources(work);
   const log = join(work, `${suite}.jsonl`);
   const skip = skipRegex(skipped);
   const { status } = spawnSync(join(repositoryRoot, "tools/run-etcd-suite.sh"), [folder, options.run], {
     stdio: "inherit",
     env: {
       ...process.env,
-      ...(suite === "common-3.7" ? { SUITE: "common", VERSION: NEWER_ETCD } : { SUITE: suite }),
+      ...(suite.endsWith("-3.7") ? { SUITE: suite.replace("-3.7", ""), VERSION: NEWER_ETCD } : { SUITE: suite }),
       WORK: work,
       LOG: log,
       ...(skip !== undefined && { SKIP: skip }),
@@ -85,21 +86,21 @@ function skipList(suite: Suite): readonly Skipped[] {
   return existsSync(file) ? parseSkipList(readFileSync(file, "utf8")) : [];
 }
 
-/** Our server and our etcdutl, where data folders are read, with etcd's own etcdctl; for e2e an etcd 3.5 to discover by, too. */
+/** Our server and our etcdutl, where data folders are read, with etcd's own etcdctl; for e2e the release before, too. */
 function binFolder(suite: Suite): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-suite-"));
   const reference = etcdBinaries();
   const own = existsSync(join(options.bin, "etcdutl")) ? options.bin : reference;
-  if (suite === "common-3.7") {
-    const script = `#!/bin/sh\nexec "${join(options.bin, "etcd")}" --compatibility=3.7 "$@"\n`;
-    writeFileSync(join(folder, "etcd"), script, { mode: 0o755 });
+  if (suite.endsWith("-3.7")) {
+    symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
     symlinkSync(etcd37("etcdctl"), join(folder, "etcdctl"));
   } else {
-    symlinkSync(join(options.bin, "etcd"), join(folder, "etcd"));
+    writeAsEtcd36(join(folder, "etcd"), join(options.bin, "etcd"));
     symlinkSync(join(reference, "etcdctl"), join(folder, "etcdctl"));
   }
   symlinkSync(join(own, "etcdutl"), join(folder, "etcdutl"));
   if (suite === "e2e") symlinkSync(etcdWithV2(), join(folder, "etcd-last-release"));
+  if (suite === "e2e-3.7") symlinkSync(join(reference, "etcd"), join(folder, "etcd-last-release"));
   return folder;
 }
 

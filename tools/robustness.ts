@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { cacheFolder } from "./cache-folder.ts";
 import { etcdBinaries } from "./etcd-binaries.ts";
 import { repositoryRoot } from "./repository-root.ts";
+import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
  * `npm run robustness`: etcd's robustness suite against dist/bin/etcd. Clients write while members are killed, cut off
@@ -43,7 +44,7 @@ function run(): number {
     return 2;
   }
   const folder = mkdtempSync(join(tmpdir(), "kvorum-robustness-"));
-  symlinkSync(etcd, join(folder, "etcd"));
+  writeAsEtcd36(join(folder, "etcd"), etcd);
   for (const name of ["etcdctl", "etcdutl"]) symlinkSync(join(etcdBinaries(), name), join(folder, name));
   // The suite calls it with the data dir as the only argument.
   const dump = join(folder, "dump-log");

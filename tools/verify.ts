@@ -13,6 +13,7 @@ await runSteps([
   { name: "event loop", command: ["node", "test/integration/event-loop.ts"] },
   { name: "etcd's suite e2e", command: ["node", "tools/conformance.ts", "--suite", "e2e"] },
   { name: "etcd 3.7's suite common", command: ["node", "tools/conformance.ts", "--suite", "common-3.7"] },
+  { name: "etcd 3.7's suite e2e", command: ["node", "tools/conformance.ts", "--suite", "e2e-3.7"] },
   { name: "clients of other languages", command: ["node", "test/conformance/clients/run.ts"] },
   { name: "etcd's alerts and dashboards", command: ["node", "test/integration/mixin.ts"] },
   { name: "malformed input", command: ["node", "test/integration/fuzz.ts"] },
@@ -48,10 +49,10 @@ await runSteps([
     ],
   },
   {
-    name: "the newest API server with a connection Secret",
+    name: "API server 1.34 with a connection Secret",
     command: [
       "env",
-      "KVORUM_KUBERNETES=newest",
+      "KVORUM_KUBERNETES=1.34",
       "vitest",
       "run",
       "--config",
@@ -61,6 +62,7 @@ await runSteps([
   },
   { name: "dear requests", command: ["node", "test/integration/cost.ts"] },
   { name: "a Kubernetes control plane, 20 minutes", command: ["node", "test/integration/control-plane.ts"] },
+  { name: "lists of an API server", command: ["node", "test/integration/list-times.ts"] },
   { name: "backups and restores", command: ["node", "test/integration/backup.ts"] },
   {
     name: "the plan, explored",

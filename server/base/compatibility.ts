@@ -16,6 +16,8 @@ export interface Compatibility {
   readonly authStatusNeedsRoot: boolean;
   /** What follows an alarm in the errors of Status. */
   readonly alarmSuffix: string;
+  /** Why bytes are no message. Go has many texts for that in 3.6; this is the most common. */
+  readonly unreadableText: string;
   readonly removedFlags: RegExp | undefined;
   readonly unknownGates: readonly string[];
   /** Whether the path of a Unix socket may be advertised to clients. */
@@ -35,6 +37,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     txnPutMisses: "key",
     authStatusNeedsRoot: true,
     alarmSuffix: " ",
+    unreadableText: "unexpected EOF",
     removedFlags: undefined,
     unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
     advertisesSockets: false,
@@ -48,6 +51,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     txnPutMisses: "lease",
     authStatusNeedsRoot: false,
     alarmSuffix: "",
+    unreadableText: "proto: cannot parse invalid wire-format data",
     removedFlags: /^(?:experimental-|discovery$|discovery-proxy$)/,
     unknownGates: [],
     advertisesSockets: true,
@@ -57,7 +61,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
 };
 
 /** Of a member without the flag, and of the tools. */
-export const DEFAULT_COMPATIBILITY = COMPATIBILITIES["3.6"];
+export const DEFAULT_COMPATIBILITY = COMPATIBILITIES["3.7"];
 
 /** The one that the flag names; the default for any other text. */
 export function compatibilityNamed(name: string | undefined): Compatibility {

@@ -27,7 +27,7 @@ export interface Migration {
   readonly isForced: boolean;
 }
 
-/** Brings the storage version of a stopped member's data to the target, by the steps that etcd 3.6 knows. */
+/** Brings the storage version of a stopped member's data to the target, by the steps that etcd knows. */
 export async function migrateStorageVersion({ dataDir, target, isForced }: Migration): Promise<void> {
   await withStoppedMember(dataDir, "stop it first", async ({ folder, store }) => {
     const current = await detectVersion(store);

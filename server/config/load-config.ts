@@ -41,16 +41,14 @@ export type LoadedConfig =
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const parsed = parseArguments(sources.args);
   if (parsed.kind !== "given") return parsed;
-  if (isTrue(parsed.given.get("version"))) {
-    const { version } = compatibilityNamed(
-      parsed.given.get("compatibility") ?? sources.env[variableOf("compatibility")],
-    );
-    return { kind: "version", version };
-  }
+  const release = parsed.given.get("compatibility") ?? sources.env[variableOf("compatibility")];
+  if (isTrue(parsed.given.get("version"))) return { kind: "version", version: compatibilityNamed(release).version };
   const path = parsed.given.get("config-file") || sources.env[variableOf("config-file")];
   const source = path ? readFileSettings(path, sources) : addEnvironment(parsed.given, sources.env);
   if (source.kind !== "given") return source;
-  const known = flagsOfRelease(source.given, parsed.given);
+  // A file replaces all other flags. This one stands for the choice of a binary, and ignoring it would raise the data.
+  const given = release ? new Map([...source.given, ["compatibility", release]]) : source.given;
+  const known = flagsOfRelease(given, parsed.given);
   if (known.kind !== "given") return known;
   return configFrom(known.given, [...source.warnings, ...known.warnings], sources.defaultHost, !path);
 }

@@ -128,7 +128,11 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     try {
       return this.method.decode(bytes);
     } catch (error) {
-      const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${messageOf(error)}` };
+      const isBadText = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
+      const why = isBadText
+        ? "string field contains invalid UTF-8"
+        : (this.caller.options.unreadableText ?? messageOf(error));
+      const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${why}` };
       this.breakOff(statusOf(error) ?? unreadable);
       return undefined;
     }

@@ -13,6 +13,8 @@ export interface GrpcServerOptions {
   readonly keepaliveTimeoutMs: number;
   /** How far apart a client's pings have to be; undefined: any distance is fine. */
   readonly minPingIntervalMs?: number;
+  /** Why bytes are no message; the decoder's own words without it. */
+  readonly unreadableText?: string;
   /** Answers HTTP/2 requests that are no calls; without it they are refused as such. */
   readonly onPlainRequest?: RequestListener;
   /** Where the memory that clients hold is counted; without it there is no limit. */

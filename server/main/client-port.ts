@@ -140,6 +140,7 @@ export class ClientPort {
     this.#grpc = new GrpcServer(services.methods, {
       maxReceiveBytes: maxMessageBytes(this.#config),
       maxConcurrentStreams: this.#config.maxConcurrentStreams,
+      unreadableText: this.#config.compatibility.unreadableText,
       keepaliveTimeMs: this.#config.grpcKeepaliveIntervalMs,
       keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,
       // 0 leaves it to the library in etcd: five minutes.

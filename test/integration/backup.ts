@@ -15,7 +15,7 @@ import { goldenPath } from "../support/golden.ts";
 import { operatorTool, type OperatorToolEnd, type OperatorToolOptions } from "../support/operator-tool.ts";
 import { mebibytes } from "../support/process-stats.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
-import { SERVER_HELP, serverBinary, type ServerBinary } from "../support/server-binary.ts";
+import { SERVER_HELP, asEtcd36, serverBinary, type ServerBinary } from "../support/server-binary.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
@@ -62,7 +62,7 @@ const LEASES = [1001n, 1002n, 1003n];
 const FULLY = { depth: Infinity, maxArrayLength: Infinity };
 const FLAGS = ["--quota-backend-bytes=8589934592"];
 
-const binary = serverBinary(values.server);
+const binary = asEtcd36(serverBinary(values.server));
 const verdicts = new Verdicts();
 const folder = mkdtempSync(join(tmpdir(), "kvorum-backup-"));
 let folders = 0;

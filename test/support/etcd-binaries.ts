@@ -49,7 +49,12 @@ export function startEtcd(dataDir: string, ...flags: string[]): Promise<RunningE
 /** Starts a member of ours in the same way, from its source. */
 export function startKvorum(dataDir: string, ...flags: string[]): Promise<RunningEtcd> {
   return startServer(
-    [process.execPath, "--no-warnings", join(import.meta.dirname, "../../server/cli/etcd-main.ts")],
+    [
+      process.execPath,
+      "--no-warnings",
+      join(import.meta.dirname, "../../server/cli/etcd-main.ts"),
+      "--compatibility=3.6",
+    ],
     dataDir,
     flags,
   );

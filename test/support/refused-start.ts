@@ -12,7 +12,7 @@ export interface EndedStart {
 
 /** Runs the server until it ends, which it has to by itself. */
 export function startToEnd(dataDir: string, ...flags: readonly string[]): EndedStart {
-  const args = ["--no-warnings", "server/cli/etcd-main.ts", "--data-dir", dataDir, ...flags];
+  const args = ["--no-warnings", "server/cli/etcd-main.ts", "--compatibility=3.6", "--data-dir", dataDir, ...flags];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
   return { status, stderr, last: stderr.trim().split("\n").at(-1) ?? "" };
 }

@@ -13,7 +13,7 @@ export interface ServerBinary {
 
 /** What `--server` takes, for the help texts. */
 export const SERVER_HELP =
-  "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt), etcd (real 3.6), source-3.7, etcd-3.7, or a path";
+  "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt, as 3.6), etcd (real 3.6), source-3.7, etcd-3.7, or a path";
 
 /** Flags for every Kvorum that is started, to run any test in another form: `KVORUM_TEST_FLAGS=--connection-threads=2`. */
 const MORE_FLAGS = process.env["KVORUM_TEST_FLAGS"]?.split(" ") ?? [];
@@ -26,19 +26,22 @@ export function serverBinary(name: string): ServerBinary {
       if (!existsSync(built)) throw new Error('dist/bin/etcd is missing: type "npm run build" first');
       return { name: "kvorum", command: [built, ...MORE_FLAGS], isKvorum: true };
     }
-    case "source": {
+    case "source":
+      return asEtcd36(serverBinary("source-3.7"));
+    case "source-3.7": {
       const main = join(repositoryRoot, "server/cli/etcd-main.ts");
       return { name: "kvorum", command: [process.execPath, "--no-warnings", main, ...MORE_FLAGS], isKvorum: true };
     }
     case "etcd":
       return { name: "etcd", command: [join(etcdBinaries(), "etcd")], isKvorum: false };
-    case "source-3.7": {
-      const source = serverBinary("source");
-      return { ...source, command: [...source.command, "--compatibility=3.7"] };
-    }
     case "etcd-3.7":
       return { name: "etcd", command: [etcd37("etcd")], isKvorum: false };
     default:
       return { name, command: [name], isKvorum: true };
   }
+}
+
+/** Kvorum as the counterpart of etcd 3.6. */
+export function asEtcd36(server: ServerBinary): ServerBinary {
+  return { ...server, command: [...server.command, "--compatibility=3.6"] };
 }

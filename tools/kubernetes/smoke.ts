@@ -110,7 +110,7 @@ function container(): object {
 
 async function readLog(): Promise<void> {
   const log = await kubectl("logs", "etcd", `--namespace=${NAMESPACE}`);
-  if (!log.includes("etcd Version: 3.6")) throw new Error(`its log is: ${log}`);
+  if (!log.includes("etcd Version: 3.7")) throw new Error(`its log is: ${log}`);
 }
 
 async function findData(): Promise<void> {

@@ -1,3 +1,4 @@
+import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import {
@@ -82,6 +83,20 @@ test("where etcd 3.6 and 3.7 differ, a member answers as the one that it stands 
   expect(ourOlder).toEqual(older);
   expect(ourNewer).toEqual(newer);
   expect(newer.filter((answer) => !older.includes(answer))).toHaveLength(8);
+});
+
+test.each([
+  ["KV/Range", "ffffff", "proto: cannot parse invalid wire-format data"],
+  ["Auth/UserAdd", "0a01ff120161", "string field contains invalid UTF-8"],
+  ["Cluster/MemberAdd", "0a01ff", "string field contains invalid UTF-8"],
+])("%s refuses the bytes %s in the words of etcd 3.7", async (method, hex, words) => {
+  const { endpoint } = await startServer(serverBinary("source-3.7").command, tempFolder());
+  const client = new GrpcClient(new URL(endpoint).host, credentials.createInsecure());
+  onTestFinished(() => client.close());
+  const error = await new Promise((resolve) => {
+    client.makeUnaryRequest(`/etcdserverpb.${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
+  });
+  expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${words}` });
 });
 
 async function lead(cluster: Cluster, member: ClusterMember): Promise<void> {

@@ -28,6 +28,7 @@ function shutNode(): Node {
   return {
     machine,
     clock: new ManualClock(),
+    tallies: { requests: { observe: () => undefined } },
     selfId: 1n,
     clusterId: 2n,
     isLearner: false,

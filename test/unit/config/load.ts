@@ -16,7 +16,8 @@ export function load(line: string, { env = {}, files = {}, defaultHost }: Surrou
     if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`);
     return text;
   };
-  const args = line.split(" ").filter((word) => word !== "");
+  // The release that has all flags; release-flags.test.ts has the differences.
+  const args = `--compatibility=3.6 ${line}`.split(" ").filter((word) => word !== "");
   return loadConfig({ args, env, readFile, ...(defaultHost === undefined ? {} : { defaultHost }) });
 }
 

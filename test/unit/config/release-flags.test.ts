@@ -39,3 +39,12 @@ test("a removed flag in the environment is ignored with a warning", () => {
     warnings: expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining("is ignored") })]),
   });
 });
+
+test.each([
+  [[], {}, "3.7.4"],
+  [["--compatibility=3.6"], {}, "3.6.16"],
+  [[], { ETCD_COMPATIBILITY: "3.6" }, "3.6.16"],
+])("beside a configuration file, %j and %j give %s", (flags, env, version) => {
+  const loaded = loadConfig({ args: ["--config-file=f", ...flags], env, readFile: () => "name: a" });
+  expect(loaded).toMatchObject({ config: { compatibility: { version } } });
+});

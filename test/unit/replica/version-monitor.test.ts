@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
+import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
 import { MemoryStore } from "../../../server/backend/memory-store.ts";
 import { memberJson } from "../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../server/consensus/raft-storage.ts";
@@ -27,7 +28,7 @@ function monitorWith(
   names: readonly string[] = ["m1", "m2", "m3"],
   awareness?: ConstructorParameters<typeof Leadership>[0],
 ) {
-  const { machine } = new TestMachine();
+  const { machine } = new TestMachine({ compatibility: COMPATIBILITIES["3.6"] });
   names.forEach((name, position) => {
     const id = BigInt(position + 1);
     const peerUrls = [`http://${String(id)}:2380`];

@@ -176,12 +176,12 @@ describe("recovering", () => {
 
   test("a store of a later release is refused, and stays as it is", async () => {
     const host = new TestHost(founds);
-    const row = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("3.7.0") };
+    const row = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("3.8.0") };
     const { store } = must(await host.recover(), "nothing stops the first start").replica;
     await store.write([row], { sync: true });
     for (const _ of ["once", "again"]) {
       await expect(host.recover()).rejects.toThrow(
-        'data dir /data: its store cannot be used: version "3.7.0" is not supported; start the release that wrote it',
+        'data dir /data: its store cannot be used: version "3.8.0" is not supported; start the release that wrote it',
       );
     }
     await store.write([{ ...row, value: Buffer.from("3.6.0") }], { sync: true });
