@@ -929,6 +929,13 @@ spec:
                       type: string
                       format: date-time
                       description: When the first of them expires if it is not.
+                    authorityChange:
+                      type: string
+                      description: "How far a change of authority is. Announcing: not all Secrets trust the new one yet. Introducing: they do, and applications have 90 days to read it. Retiring: it signs, and a former one is still trusted."
+                      enum:
+                        - Announcing
+                        - Introducing
+                        - Retiring
                 auth:
                   type: object
                   description: "Authentication, as far as the operator has to know: because of spec.auth, or before TLS is turned off."

@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { CLIENT, SERVER } from "../../server/host/certificate-chain.ts";
 import { readCertificate } from "../../server/host/certificate.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
-import { CERTIFICATE_MS, DAY_MS } from "./certificate-life.ts";
+import { CERTIFICATE_MS, DAY_MS } from "../plan/certificate-life.ts";
 import { judgeCertificate } from "./judge-certificate.ts";
 import {
   certificateIn,

@@ -1,24 +1,21 @@
-import { X509Certificate } from "node:crypto";
 import { issueCertificate, type IssuedCertificate } from "../../server/host/issue-certificate.ts";
 import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
-import { AUTHORITY_MS, CERTIFICATE_MS } from "./certificate-life.ts";
+import { expiryMs, toTrust } from "../plan/authority-change.ts";
+import { AUTHORITY_MS, CLOCK_SKEW_MS } from "../plan/certificate-life.ts";
 import { hostNames } from "./host-name.ts";
 import { judgeCertificate, namesIn, OTHER_HOSTS } from "./judge-certificate.ts";
+import { authorityOf, leafIn } from "./leaf-in.ts";
 import {
   certificateIn,
   CHAIN,
   IN_OFFICE_SINCE,
   inOfficeSinceMs,
-  isIssuedBy,
   secretData,
   secretText,
   trustedIn,
   type SecretData,
 } from "./secret-data.ts";
-import { signerOf } from "./succession.ts";
-
-/** Clocks of other nodes may be behind. */
-const BEGINS_BEFORE_MS = 60 * 60 * 1000;
+import { officeIn, signerOf } from "./succession.ts";
 
 /** Hosts that a certificate goes on naming when another one joins them: nodes whose pods have moved still lead to members. */
 const MAX_FORMER_HOSTS = 50;
@@ -39,7 +36,7 @@ export async function issueSecret(wanted: WantedCertificate, options: IssueOptio
   const kept = keptCertificate(wanted, options);
   const { certificate, key } = kept ?? (await newCertificate(wanted, options));
   const isAuthority = wanted.purpose === "Authority";
-  const trusted = isAuthority ? [certificate] : trustedBeside(certificate, options);
+  const trusted = isAuthority ? [certificate] : trustedBeside(kept && options.former, options);
   const sinceMs = (kept && inOfficeSinceMs(options.former)) ?? options.nowMs;
   const facts = isAuthority ? { [CHAIN]: "", [IN_OFFICE_SINCE]: new Date(sinceMs).toISOString() } : wanted.facts;
   return secretData({ ...facts, "ca.crt": trusted.join(""), "tls.crt": certificate, "tls.key": key });
@@ -68,7 +65,7 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
     subject: subjectOf(wanted),
     hosts: hostNames([...wanted.hosts, ...formerHosts(wanted, options)]),
     isAuthority,
-    notBefore: new Date(nowMs - BEGINS_BEFORE_MS),
+    notBefore: new Date(nowMs - CLOCK_SKEW_MS),
   };
   if (isAuthority) {
     // Each has a name of its own: who trusts two tells them apart by it.
@@ -77,10 +74,9 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
   }
   const signer = signerOf(authority, nowMs);
   const [certificate = "", key = ""] = [secretText(signer, "tls.crt"), secretText(signer, "tls.key")];
-  const endMs = certificateIn(signer)?.validToDate.getTime() ?? Infinity;
-  // What a predecessor signs must not outlast the trust in it.
-  const fromMs = signer === authority ? nowMs : (inOfficeSinceMs(authority) ?? nowMs);
-  const notAfter = new Date(Math.min(fromMs + CERTIFICATE_MS, endMs));
+  const office = officeIn(authority);
+  if (!office) throw new Error(`there is no authority to sign ${wanted.secret}`);
+  const notAfter = new Date(expiryMs(office, nowMs));
   const isClientOnly = wanted.purpose !== "Members";
   const issued = await issueCertificate({ ...request, notAfter, isClientOnly, issuer: { certificate, key } });
   // For clients that trust only the root above an intermediate authority.
@@ -88,20 +84,13 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
   return { ...issued, certificate: issued.certificate + chain };
 }
 
-/**
- * The authority, and former ones as long as somebody may show a certificate of theirs: until all of them have expired, for programs
- * keep what they have read, and in any case while a Secret has one.
- */
+/** The certificates for `ca.crt`. `kept`: the Secret itself, if its certificate stays. */
 function trustedBeside(
-  certificate: string,
+  kept: SecretData | undefined,
   { authority, former, others = [], nowMs }: IssueOptions,
 ): readonly string[] {
-  const current = certificateIn(authority);
-  const shown = [new X509Certificate(certificate), ...others.flatMap((data) => certificateIn(data) ?? [])];
-  const isNew = nowMs < (inOfficeSinceMs(authority) ?? -Infinity) + CERTIFICATE_MS + 2 * BEGINS_BEFORE_MS;
-  const signer = certificateIn(signerOf(authority, nowMs));
-  const inUse = [...[former, ...others].flatMap((data) => trustedIn(data)), ...(signer ? [signer] : [])].filter(
-    (issuer) => issuer.validToDate.getTime() > nowMs && (isNew || shown.some((each) => isIssuedBy(each, issuer))),
-  );
-  return [...new Set([...(current ? [current] : []), ...inUse].map((each) => each.toString()))];
+  const office = officeIn(authority);
+  const known = [former, ...others].flatMap((data) => trustedIn(data).map(authorityOf));
+  const shown = [kept, ...others].flatMap((data) => leafIn(data) ?? []);
+  return (office ? toTrust(office, known, shown, nowMs) : trustedIn(former).map(authorityOf)).map(({ id }) => id);
 }

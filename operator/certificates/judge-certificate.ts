@@ -1,21 +1,11 @@
 import type { X509Certificate } from "node:crypto";
 import { signingAlgorithm } from "../../server/host/signing-algorithm.ts";
 import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
-import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "./certificate-life.ts";
+import { isTold, renewalMs, replaceableMs, successionMs } from "../plan/authority-change.ts";
 import { hostNames } from "./host-name.ts";
-import {
-  certificateIn,
-  inOfficeSinceMs,
-  isIssuedBy,
-  keyFlaw,
-  secretText,
-  trustedIn,
-  type SecretData,
-} from "./secret-data.ts";
-import { signerOf } from "./succession.ts";
-
-/** Time for every kubelet to bring a changed Secret to its pods. */
-const DELIVERY_MS = 10 * 60 * 1000;
+import { leafIn } from "./leaf-in.ts";
+import { certificateIn, keyFlaw, secretText, type SecretData } from "./secret-data.ts";
+import { officeIn } from "./succession.ts";
 
 /** The flaw of a certificate that is good but for hosts that it does not name. */
 export const OTHER_HOSTS = "it is for other hosts";
@@ -45,45 +35,20 @@ export function judgeCertificate(
   { authority, nowMs }: JudgedBy,
 ): JudgedCertificate | undefined {
   const certificate = certificateIn(data);
-  if (!certificate) return undefined;
+  const leaf = leafIn(data);
+  if (!certificate || !leaf) return undefined;
+  const office = officeIn(authority);
   const isAuthority = wanted.purpose === "Authority";
-  const renewalMs = isAuthority ? successionOf(certificate) : renewalOf(certificate, authority);
+  const dueMs = isAuthority ? successionMs(leaf) : renewalMs(office, leaf, nowMs);
   const found =
-    nowMs >= renewalMs
+    nowMs >= dueMs
       ? "it is time to renew it"
       : (keyFlaw(data, certificate) ??
         (isAuthority ? authorityFlaw(data, certificate) : leafFlaw(data, certificate, wanted)));
-  const flaw = found === OTHER_HOSTS && isSignerUnknown(certificate, { authority, nowMs }) ? undefined : found;
-  const isWellInformed = isAuthority || (trusts(data, authority) && tells(data, wanted));
-  return { flaw, isWellInformed, renewalMs, expiryMs: certificate.validToDate.getTime() };
-}
-
-/** The former authority's key is lost, and some members may not trust the new one yet: new hosts have to wait. */
-function isSignerUnknown(certificate: X509Certificate, { authority, nowMs }: JudgedBy): boolean {
-  const signer = signerOf(authority, nowMs);
-  const issuer = certificateIn(signer);
-  return (
-    issuer !== undefined &&
-    nowMs < (inOfficeSinceMs(signer) ?? -Infinity) + DELIVERY_MS &&
-    !isIssuedBy(certificate, issuer)
-  );
-}
-
-/** After two thirds of its life; later if that would be the first certificate of a new authority. */
-function renewalOf(certificate: X509Certificate, authority: SecretData | undefined): number {
-  const { validFromDate, validToDate } = certificate;
-  const [beginMs, endMs] = [validFromDate.getTime(), validToDate.getTime()];
-  const dueMs = beginMs + ((endMs - beginMs) * 2) / 3;
-  const issuer = certificateIn(authority);
-  const sinceMs = inOfficeSinceMs(authority);
-  if (!issuer || sinceMs === undefined || isIssuedBy(certificate, issuer)) return dueMs;
-  return Math.max(dueMs, Math.min(sinceMs + INTRODUCTION_MS, endMs - LATEST_MS));
-}
-
-/** An authority gets a successor when the certificates that it signs would have to end with it. */
-function successionOf({ validFromDate, validToDate }: X509Certificate): number {
-  const [beginMs, endMs] = [validFromDate.getTime(), validToDate.getTime()];
-  return Math.max(beginMs + ((endMs - beginMs) * 2) / 3, endMs - CERTIFICATE_MS);
+  const hostsWait = office !== undefined && nowMs < replaceableMs(office, leaf, nowMs);
+  const flaw = found === OTHER_HOSTS && hostsWait ? undefined : found;
+  const isWellInformed = isAuthority || (office !== undefined && isTold(office, leaf, nowMs) && tells(data, wanted));
+  return { flaw, isWellInformed, renewalMs: dueMs, expiryMs: leaf.endMs };
 }
 
 function authorityFlaw(data: SecretData | undefined, { ca }: X509Certificate): string | undefined {
@@ -96,17 +61,11 @@ function leafFlaw(
   certificate: X509Certificate,
   wanted: WantedCertificate,
 ): string | undefined {
-  const isVouchedFor = trustedIn(data).some((issuer) => isIssuedBy(certificate, issuer));
-  if (!isVouchedFor) return "no authority that it names has signed it";
+  if (leafIn(data)?.issuers.length === 0) return "no authority that it names has signed it";
   if (certificate.subject !== subjectOf(wanted)) return "it is for another name";
   // Names that are no longer wanted go with its renewal: nodes and their addresses come and go.
   const named = new Set(namesIn(certificate));
   return hostNames(wanted.hosts).every((host) => named.has(host)) ? undefined : OTHER_HOSTS;
-}
-
-function trusts(data: SecretData | undefined, authority: SecretData | undefined): boolean {
-  const wanted = certificateIn(authority)?.fingerprint256;
-  return trustedIn(data).some(({ fingerprint256 }) => fingerprint256 === wanted);
 }
 
 function tells(data: SecretData | undefined, { facts }: WantedCertificate): boolean {

@@ -15,10 +15,10 @@ export function secretData(texts: Readonly<Record<string, string>>): Record<stri
   return Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, Buffer.from(value).toString("base64")]));
 }
 
-/** Since when that authority is the cluster's: from then on everybody is told to trust it. */
+/** Since when that authority is the cluster's; for a successor, since when all Secrets trust it. */
 export function inOfficeSinceMs(authority: SecretData | undefined): number | undefined {
-  const since = secretText(authority, IN_OFFICE_SINCE);
-  return since === undefined ? certificateIn(authority)?.validFromDate.getTime() : Date.parse(since);
+  const sinceMs = Date.parse(secretText(authority, IN_OFFICE_SINCE) ?? "");
+  return Number.isNaN(sinceMs) ? certificateIn(authority)?.validFromDate.getTime() : sinceMs;
 }
 
 /** Text of a value; undefined if the Secret has none. */

@@ -6,6 +6,7 @@ import { certificateData, certificateSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { endsSoon } from "../certificates/given-authority.ts";
 import { hasGivenAuthority, isGivenAuthority } from "./given-authority.ts";
+import { observeAuthority } from "./observe-authority.ts";
 import { writeCertificate } from "./write-certificate.ts";
 
 /** Compares a certificate that there is with what it should be. */
@@ -16,6 +17,7 @@ export function certificateState(
 ): ClusterObject["state"] {
   const secret = certificateSecret(world, cluster, wanted.purpose);
   if (!secret) return "Missing";
+  if (wanted.purpose === "Authority" && observeAuthority(world, cluster).endsAnnouncement) return "Different";
   if (hasGivenAuthority(cluster, wanted)) {
     const isTaken = isGivenAuthority(world, cluster, secret.data);
     return isTaken && !endsSoon(secret.data, world.clock.unixMs()) ? "AsWanted" : "Different";

@@ -28,3 +28,10 @@ export function certificateData(
 ): SecretData | undefined {
   return certificateSecret(world, cluster, purpose)?.data;
 }
+
+/** Data of the cluster's own Secrets beside the authority's. */
+export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
+  return (["Members", "Operator", "Connection"] as const)
+    .map((purpose) => certificateData(world, cluster, purpose))
+    .filter((each) => each !== undefined);
+}

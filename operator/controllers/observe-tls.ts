@@ -9,6 +9,7 @@ import { certificateData } from "./certificate-secret.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { hasGivenAuthority } from "./given-authority.ts";
+import { observeAuthority } from "./observe-authority.ts";
 
 /** What decides about TLS: the pods say by their commands how they take clients. */
 type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods">;
@@ -74,5 +75,6 @@ export function observedTls(
   if (judged.length === 0) return now;
   const renewalMs = Math.min(...judged.map((each) => each.renewalMs));
   const expiryMs = Math.min(...judged.map((each) => each.expiryMs));
-  return { ...now, ...(renewalMs < Infinity && { renewalMs }), expiryMs };
+  const { change } = observeAuthority(world, cluster);
+  return { ...now, ...(renewalMs < Infinity && { renewalMs }), expiryMs, ...(change && { authorityChange: change }) };
 }

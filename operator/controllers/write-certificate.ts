@@ -1,6 +1,6 @@
 import { judgeCertificate } from "../certificates/judge-certificate.ts";
 import type { SecretData } from "../certificates/secret-data.ts";
-import { withPredecessor } from "../certificates/succession.ts";
+import { announced, asSuccessor } from "../certificates/succession.ts";
 import { BRIEFLY } from "../kube/api-call.ts";
 import { secretKind } from "../kube/kinds.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
@@ -8,10 +8,11 @@ import type { CertificateSecret } from "../resources/kubernetes-objects.ts";
 import { metaOf, ownerReference } from "../resources/written-meta.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
-import { certificateData, type StoredSecret } from "./certificate-secret.ts";
+import { certificateData, leafData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { findOwn } from "./find-own.ts";
 import { hasGivenAuthority, takenAuthority } from "./given-authority.ts";
+import { observeAuthority } from "./observe-authority.ts";
 import { StepError } from "./step-error.ts";
 
 /** What there is of a Secret. */
@@ -42,10 +43,7 @@ export async function writeCertificate(
     informers.secrets.remember(await client.mergePatch(secretKind, place, { metadata: { labels } }, BRIEFLY));
     return;
   }
-  const made = hasGivenAuthority(cluster, wanted)
-    ? await takenAuthority(world, cluster, wanted)
-    : await issuedData(world, cluster, wanted, former);
-  const data = wanted.purpose === "Authority" && former ? withPredecessor(made, former, world.clock.unixMs()) : made;
+  const data = await (wanted.purpose === "Authority" ? authorityData : issuedData)(world, cluster, wanted, former);
   if (known) {
     const { resourceVersion } = known.metadata;
     informers.secrets.remember(
@@ -55,6 +53,20 @@ export async function writeCertificate(
   }
   const object: CertificateSecret = { apiVersion: "v1", kind: "Secret", metadata, type: "kubernetes.io/tls", data };
   informers.secrets.remember(await client.create(secretKind, object, BRIEFLY));
+}
+
+async function authorityData(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  wanted: WantedCertificate,
+  former: SecretData | undefined,
+): Promise<Readonly<Record<string, string>>> {
+  if (observeAuthority(world, cluster).endsAnnouncement) return announced(world.clock.unixMs());
+  const made = hasGivenAuthority(cluster, wanted)
+    ? await takenAuthority(world, cluster, wanted)
+    : await issuedData(world, cluster, wanted, former);
+  const isFirst = !former && leafData(world, cluster).length === 0;
+  return isFirst ? made : asSuccessor(made, former, world.clock.unixMs());
 }
 
 async function issuedData(
@@ -67,9 +79,7 @@ async function issuedData(
   // What makes certificates takes 25 MB.
   const { issueSecret } = await import("../certificates/issue-secret.ts");
   const nowMs = world.clock.unixMs();
-  const others = (["Members", "Operator", "Connection"] as const)
-    .map((purpose) => certificateData(world, cluster, purpose))
-    .filter((each) => each !== undefined);
+  const others = leafData(world, cluster);
   const data = await issueSecret(wanted, { authority, former, others, nowMs });
   const flaw = judgeCertificate(data, wanted, { authority, nowMs })?.flaw;
   // Written again and again it would be of no more use.

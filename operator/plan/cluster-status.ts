@@ -103,11 +103,17 @@ function plainClients({ cluster, pods }: Observation, kept = 0): { readonly plai
   return { plainConnections: kept > 0 ? kept : counts.reduce((sum, count) => sum + count, 0) };
 }
 
-function writtenTls({ mode, renewalMs, expiryMs }: ObservedTls): NonNullable<EtcdClusterStatus["tls"]> {
+function writtenTls({
+  mode,
+  renewalMs,
+  expiryMs,
+  authorityChange,
+}: ObservedTls): NonNullable<EtcdClusterStatus["tls"]> {
   return {
     mode,
     ...(renewalMs !== undefined && { renewalAt: timestamp(renewalMs) }),
     ...(expiryMs !== undefined && { expiresAt: timestamp(expiryMs) }),
+    ...(authorityChange && { authorityChange }),
   };
 }
 

@@ -2,6 +2,7 @@ import type { MemberStatus } from "../types/etcd-cluster-status.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/running-member.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
+import type { AuthorityChange } from "./authority-change.ts";
 import type { JobOutcome } from "./job-outcome.ts";
 import type { ObjectKind } from "./object-kind.ts";
 import type { Operation } from "./operation.ts";
@@ -113,6 +114,7 @@ export interface ObservedTls {
   /** Of the certificate that is renewed, or expires, first; undefined while there is none. */
   readonly renewalMs?: number;
   readonly expiryMs?: number;
+  readonly authorityChange?: AuthorityChange;
 }
 
 /** Whether members ask who calls. */

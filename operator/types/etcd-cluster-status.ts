@@ -132,6 +132,12 @@ export const ETCD_CLUSTER_STATUS = {
         ),
         renewalAt: time("When the next of the certificates is renewed, all by itself."),
         expiresAt: time("When the first of them expires if it is not."),
+        authorityChange: {
+          type: "string",
+          description:
+            "How far a change of authority is. Announcing: not all Secrets trust the new one yet. Introducing: they do, and applications have 90 days to read it. Retiring: it signs, and a former one is still trusted.",
+          enum: ["Announcing", "Introducing", "Retiring"],
+        },
       },
     },
     auth: {

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { AUTHORITY_MS, DAY_MS } from "../../../operator/certificates/certificate-life.ts";
+import { AUTHORITY_MS, DAY_MS } from "../../../operator/plan/certificate-life.ts";
 import { copyOf, isCopyOf } from "../../../operator/certificates/given-authority.ts";
 import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { issueCertificate, type IssuedCertificate } from "../../../server/host/issue-certificate.ts";

@@ -1,11 +1,12 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { DAY_MS } from "../../../../operator/certificates/certificate-life.ts";
+import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
 import {
   certificateIn,
   isIssuedBy,
   trustedIn,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterSecrets } from "../../../support/secured-member.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
@@ -92,6 +93,36 @@ test("when the authority's key is lost, a new host waits until the members can k
   await after(0.01);
   expect(hosts()).toContain("new.example");
   expect(acceptEachOther([...told, ...secrets()])).toBe(true);
+});
+
+test("a new authority signs only after all Secrets trust it, however long that takes, and the status tells how far it is", async () => {
+  const phase = () => simulation.cluster().status?.tls?.authorityChange;
+  const refusal = new KubeError({ kind: "Forbidden" }, "a policy", { status: 403 });
+  simulation.kube.refuse = ({ name }) => (name === "x-connection" ? refusal : undefined);
+  await EVENTS.authority("next");
+  await after(100);
+  await EVENTS.host("new.example");
+  expect(acceptEachOther(secrets())).toBe(true);
+  const phases = [phase()];
+  simulation.kube.refuse = () => undefined;
+  for (const days of [1, 89, 2, 250, 250, 250]) {
+    await after(days);
+    phases.push(phase());
+  }
+  expect(phases).toEqual(["Announcing", "Introducing", "Introducing", "Retiring", "Retiring", undefined, undefined]);
+});
+
+test("when the authority's key is lost, an overdue renewal waits until the members can know the next one", async () => {
+  const before = secrets();
+  await lives({ paused: true });
+  await after(350);
+  simulation.objects.delete("secrets", "x-kvorum-authority");
+  await lives({ paused: false });
+  expect(acceptEachOther([...before, ...secrets()])).toBe(true);
+  await after(0.01);
+  await lives({ paused: true });
+  await after(100);
+  expect(acceptEachOther(secrets())).toBe(true);
 });
 
 test("a cluster that slept past every expiry date gets certificates by itself", async () => {

@@ -9,3 +9,7 @@ export const CERTIFICATE_MS = 365 * DAY_MS;
 export const INTRODUCTION_MS = 90 * DAY_MS;
 /** However new the authority is, no certificate gets nearer to its end. */
 export const LATEST_MS = 30 * DAY_MS;
+/** Time for every kubelet to bring a changed Secret to its pods. */
+export const DELIVERY_MS = 10 * 60 * 1000;
+/** How far the clocks of other nodes may be off. */
+export const CLOCK_SKEW_MS = 60 * 60 * 1000;
