@@ -1,0 +1,106 @@
+import { expect, test } from "vitest";
+import * as order from "../../../../operator/plan/authority-change.ts";
+import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "../../../../operator/plan/certificate-life.ts";
+import { exploreTrust } from "./explore-trust.ts";
+import type { Rules } from "./trust-world.ts";
+
+/** Four take a minute. */
+const EVENTS = Number(process.env["AUTHORITY_EVENTS"] ?? 3);
+/** Each planted bug is found within so many states. */
+const MAX_STATES = 1500;
+const TIMEOUT_MS = 300_000;
+
+// A plain object: a module's exports are slow to read under the test runner.
+const RULES: Rules = { ...order };
+
+test(
+  "no order of events and writes cuts anybody off, and every change of authority ends",
+  { timeout: TIMEOUT_MS },
+  () => {
+    const { states, found } = exploreTrust(RULES, EVENTS);
+    console.log(`${String(EVENTS)} events: ${String(states)} states`);
+    expect(found).toBeUndefined();
+  },
+);
+
+const EARLY = "an authority signs before it is trusted";
+const DROPPED = "an authority leaves while it is in use";
+
+test.each<[bug: string, violation: string, planted: Partial<Rules>]>([
+  ["the new authority signs at once", EARLY, { signer: ({ current }) => current }],
+  [
+    "the introduction counts from when the authority was made",
+    EARLY,
+    { endsAnnouncement: ({ current }) => current.trustedSinceMs === Infinity },
+  ],
+  [
+    "only the members' Secret is waited for",
+    EARLY,
+    { endsAnnouncement: (office, leaves, nowMs) => order.endsAnnouncement(office, leaves.slice(0, 1), nowMs) },
+  ],
+  [
+    "members that are away get half the time",
+    EARLY,
+    {
+      signer: (office, nowMs) =>
+        nowMs >= office.current.trustedSinceMs + INTRODUCTION_MS / 2 ? office.current : order.signer(office, nowMs),
+    },
+  ],
+  ["a new host does not wait for the mounts", EARLY, { replaceableMs: () => -Infinity }],
+  [
+    "an overdue renewal does not wait for the mounts",
+    EARLY,
+    {
+      renewalMs: (office, leaf, nowMs) =>
+        Math.min(
+          order.renewalMs(office, leaf, nowMs),
+          Math.max(order.renewalMs(undefined, leaf, nowMs), leaf.endMs - LATEST_MS),
+        ),
+    },
+  ],
+  [
+    "an authority leaves as soon as no Secret shows it",
+    DROPPED,
+    {
+      toTrust: (office, known, shown, nowMs) =>
+        order.toTrust(
+          office,
+          known.filter(({ id }) => shown.some(({ issuers }) => issuers.includes(id))),
+          shown,
+          nowMs,
+        ),
+    },
+  ],
+  [
+    "only authorities with a key are trusted",
+    DROPPED,
+    {
+      toTrust: (office, _, shown, nowMs) =>
+        order.toTrust(office, office.predecessor ? [office.predecessor] : [], shown, nowMs),
+    },
+  ],
+  [
+    "a former authority never leaves",
+    "the change never ends",
+    {
+      toTrust: (office, known, shown, nowMs) =>
+        order.toTrust(office, known, shown, nowMs).concat(known.filter(({ id }) => id === "0").slice(0, 1)),
+    },
+  ],
+  ["an authority gets no successor", "the cluster does not come back", { successionMs: () => Infinity }],
+  [
+    "renewals wait for the whole introduction",
+    "a certificate expires",
+    {
+      renewalMs: (office, leaf, nowMs) =>
+        office && !leaf.issuers.includes(office.current.id)
+          ? Math.min(leaf.endMs, office.current.trustedSinceMs + INTRODUCTION_MS)
+          : order.renewalMs(office, leaf, nowMs),
+    },
+  ],
+  ["a certificate outlasts its authority", DROPPED, { expiryMs: (_, nowMs) => nowMs + CERTIFICATE_MS }],
+])("a planted bug is found: %s", (_, violation, planted) => {
+  const { states, found } = exploreTrust({ ...RULES, ...planted }, 3);
+  expect(found).toContain(violation);
+  expect(states).toBeLessThan(MAX_STATES);
+});
