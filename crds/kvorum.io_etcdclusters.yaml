@@ -848,6 +848,10 @@ spec:
                       type: string
                       maxLength: 4096
                       description: What the volumes belonged to before, if that was not the UID of this object.
+                highestRevision:
+                  type: integer
+                  format: int64
+                  description: The highest revision that was ever recorded here. A restore in place begins far above it, whichever disks are lost.
                 quorumLostAt:
                   type: string
                   format: date-time

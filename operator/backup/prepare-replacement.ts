@@ -12,9 +12,10 @@ const BUMP = 1_000_000_000;
 /**
  * Makes other data for the first member of a running cluster's name. They lie beside the former ones, which are not touched:
  * a permit puts them in their place, and until then the volume can go back to the member that has it. Revisions go on above
- * all that clients may have seen, and those below count as compacted, so that watchers notice.
+ * all that clients may have seen, and those below count as compacted, so that watchers notice. This volume may be new or
+ * behind, so `seenRevision` says how far the operator has seen the cluster come.
  */
-export async function prepareReplacement(options: RestoreFetchOptions): Promise<RestoreOutcome> {
+export async function prepareReplacement(options: RestoreFetchOptions, seenRevision = 0): Promise<RestoreOutcome> {
   const { clusterUid, key, world } = options;
   const folder = dataFolder(options.dataFolder, undefined);
   // An earlier restore may have got its permit, and no further.
@@ -26,7 +27,7 @@ export async function prepareReplacement(options: RestoreFetchOptions): Promise<
     const marker = await new RestoreVolume(world.disk, place).filledFor(clusterUid, key);
     if (marker) return { kind: "Restored", marker };
   }
-  const aboveRevision = (await formerRevision(options)) + BUMP;
+  const aboveRevision = Math.max(await formerRevision(options), seenRevision) + BUMP;
   // What another restore has made there, or not made to its end, is of no use to this one.
   await world.disk.remove(fresh);
   return restoreFetch({ ...options, dataFolder: fresh, aboveRevision, bump: BUMP });

@@ -16,6 +16,8 @@ export interface RestoreFetchFlags extends StoreFlags {
   readonly peerPort: number;
   /** The volume holds data of a cluster that is to get others: they are made beside them. */
   readonly replace?: boolean;
+  /** With `replace`: the highest revision that the operator has seen of that cluster. */
+  readonly seenRevision?: number;
 }
 
 /** Fills the volume of a new cluster's first member with a stored snapshot. */
@@ -28,9 +30,11 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
     }
     const peerUrl = `http://${pod}.${peerHostSuffix}:${String(peerPort)}`;
     const member = { name: pod, peerUrl };
-    const restore = flags.replace === true ? prepareReplacement : restoreFetch;
     const keyFile = flags.encryptionKeyFile;
-    const outcome = await restore({ open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, world });
+    const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, world };
+    const outcome = await (flags.replace === true
+      ? prepareReplacement(options, flags.seenRevision)
+      : restoreFetch(options));
     if (outcome.kind === "Owned") {
       world.log(`a member has the volume at ${dataDir} already: it is left alone`);
       return { ok: true, command: "restore-fetch", outcome: "Owned" };

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { RestoreFetchFlags } from "../backup/restore-fetch-command.ts";
+import { SEEN_REVISION_VARIABLE } from "../types/names.ts";
 import { addStoreFlags, runWork } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -22,7 +23,9 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
     .action(async (flags: Given) => {
       const pod = flags.pod ?? process.env["POD_NAME"] ?? "";
       if (pod === "") command.error("error: --pod has to be set, or POD_NAME");
+      const seenRevision = Number(process.env[SEEN_REVISION_VARIABLE] ?? 0);
+      if (!Number.isSafeInteger(seenRevision)) command.error(`error: ${SEEN_REVISION_VARIABLE} has to be a revision`);
       const { restoreFetchInPod } = await import("../backup/restore-fetch-command.ts");
-      await runWork(restoreFetchInPod, { ...flags, pod, peerPort: Number(flags.peerPort) }, terminal);
+      await runWork(restoreFetchInPod, { ...flags, pod, seenRevision, peerPort: Number(flags.peerPort) }, terminal);
     });
 }

@@ -14,6 +14,7 @@ import type { StoredJob } from "./backup-job-outcome.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { createJob } from "./create-job.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
+import { latch } from "./latch.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "./observe-cluster.ts";
 import { restoreJobOf } from "./observe-filling.ts";
@@ -97,6 +98,9 @@ async function markFilled(
   { claimUid, revision }: MarkFilled,
   observed: Observed,
 ): Promise<void> {
+  // First: the member may serve, and lose its disk, before it is ever looked at.
+  if (revision !== undefined && revision > (cluster.status?.highestRevision ?? 0))
+    await latch(world, cluster, { highestRevision: revision });
   const annotations = {
     [ANNOTATIONS.restoredFor]: lifeOf(cluster),
     ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),

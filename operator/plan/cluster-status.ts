@@ -1,7 +1,7 @@
 import type { ClusterReason } from "../types/condition-reason.ts";
 import { setCondition, timestamp, type ConditionUpdate } from "../types/condition.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import type { ClusterOperation, EtcdClusterStatus } from "../types/etcd-cluster-status.ts";
+import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../types/etcd-cluster-status.ts";
 import { clientUrl, hostUrl, memberSelector, podName, selectorText } from "../types/names.ts";
 import { quantityValue } from "../types/quantity.ts";
 import { RUNBOOKS } from "../types/runbook.ts";
@@ -38,7 +38,8 @@ export function clusterStatus(
   const { operation: _before, quorumLostAt: _lost, auth: authBefore, ...kept } = before;
   const isAuthOn = wanted.auth && (wanted.auth.isOn ?? authBefore?.enabled);
   const leader = leaderOf(observation);
-  const table = memberTable(observation, before.members);
+  const fresh = memberTable(observation, before.members);
+  const table = refreshesNumbers ? fresh : withOldNumbers(fresh, before.members);
   const versions = pods.flatMap(({ process }) => (process.kind === "Running" ? [process] : []));
   const [version] = ascending(versions.map((each) => each.version).filter((each) => each !== ""));
   const [etcdVersion] = ascending(versions.map((each) => each.etcdVersion));
@@ -69,7 +70,8 @@ export function clusterStatus(
       ...plainClients(observation, refreshesNumbers ? undefined : before.tls?.plainConnections),
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
-    members: refreshesNumbers ? table : withOldNumbers(table, before.members),
+    members: table,
+    ...highestRevision(before, table),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: writtenOperation(decision.operation) }),
     conditions: [...clusterConditions(observation, decision), backups.condition]
@@ -79,6 +81,16 @@ export function clusterStatus(
         before.conditions ?? [],
       ),
   };
+}
+
+/** Rows go with their pods, this stays. It moves only when they do, so it causes no write of its own. */
+function highestRevision(
+  before: EtcdClusterStatus,
+  table: readonly MemberStatus[],
+): Pick<EtcdClusterStatus, "highestRevision"> {
+  const revisions = [...(before.members ?? []), ...table].map(({ revision = 0 }) => revision);
+  const highest = Math.max(before.highestRevision ?? 0, ...revisions);
+  return highest > 0 ? { highestRevision: highest } : {};
 }
 
 /** A message that is too long would make the API server refuse the whole status. */

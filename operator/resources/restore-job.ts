@@ -7,6 +7,7 @@ import {
   LABELS,
   RESTORE_COMPONENT,
   restoreJobName,
+  SEEN_REVISION_VARIABLE,
 } from "../types/names.ts";
 import { DATA_FOLDER, fetchCommand, FETCHED_FOLDER, restoreCommand, type StoredSnapshot } from "./backup-commands.ts";
 import { jobLimits } from "./job-limits.ts";
@@ -55,13 +56,14 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
  * pod's, so where the store needs one, the operator's image does both.
  */
 function jobPod(cluster: EtcdCluster, source: RestoreSource, platform: Platform): PodSpec {
-  const { metadata, spec } = cluster;
+  const { metadata, spec, status } = cluster;
   const access = snapshotAccess(source.store, "Read");
   const resources = memberResources(spec);
   const command = fetchCommand(source, access);
   const pod = storeJobPod({ name: FETCH_CONTAINER, command, access, cluster: spec, resources }, platform);
   const fetched = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
   const data = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
+  const seen = { name: SEEN_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
   return {
     ...pod,
     initContainers: pod.containers.map((fetch) => ({ ...fetch, volumeMounts: [...fetch.volumeMounts, fetched] })),
@@ -70,6 +72,7 @@ function jobPod(cluster: EtcdCluster, source: RestoreSource, platform: Platform)
       name: RESTORE_COMPONENT,
       image: access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image,
       command: restoreCommand(cluster, source),
+      ...(status?.restoring && { env: [...(fetch.env ?? []), seen] }),
       volumeMounts: [data, { name: "tmp", mountPath: "/tmp" }, { ...fetched, readOnly: true }],
     })),
     volumes: [

@@ -93,6 +93,9 @@ export const ETCD_CLUSTER_STATUS = {
     clusterID: text("Id of the cluster, in hex. It changes only with a restore in place."),
     life: text("What the members' volumes belong to, after a restore in place; before it, the UID of this object."),
     restoring: RESTORING,
+    highestRevision: counter(
+      "The highest revision that was ever recorded here. A restore in place begins far above it, whichever disks are lost.",
+    ),
     quorumLostAt: time("When the quorum was found to be lost. Missing while the cluster serves."),
     seed: {
       type: "object",

@@ -32,6 +32,9 @@ export const RESTORE_COMPONENT = "restore";
 /** The container that fetches the snapshot for such a Job, before the one of the Job's own name makes the data. */
 export const FETCH_CONTAINER = "fetch";
 
+/** Tells such a Job `status.highestRevision`. Not a flag: the members' image may be older, and would refuse it. */
+export const SEEN_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
+
 /** Annotations that the operator writes. */
 export const ANNOTATIONS = {
   /** On a pod: which template it was made from. Pods whose value differs from the template's are out of date. */

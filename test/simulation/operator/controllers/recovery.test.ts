@@ -49,6 +49,16 @@ test("a recovery that fails can be withdrawn, which gives the survivor back, and
   expect(status().life).not.toBe(life);
 });
 
+test("the highest revision is recorded from members and from a restore, and outlasts all pods", async () => {
+  const members = status().members?.map((row) => Object.assign({}, row, { revision: 500 }));
+  simulation.objects.setStatus("clusters", "x", { ...status(), members });
+  await simulation.untilAtRest("it is recorded", () => status().highestRevision === 500);
+  await recover();
+  simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
+  await simulation.untilAtRest("it sleeps", () => condition("Hibernated")?.status === "True");
+  expect(status().highestRevision).toBe(900);
+});
+
 function selected(pods: readonly StoredObject[]): readonly string[] {
   const { selector } = simulation.objects.get("services", "x-client")["spec"] as { readonly selector: object };
   return pods.filter(({ metadata }) => covers(metadata.labels, selector)).map(({ metadata }) => metadata.name);

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { manifestKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
 import { parseJobResult, type JobResult } from "../../../../operator/types/job-result.ts";
 import { operatorMain } from "../../../../operator/cli/operator-command.ts";
@@ -13,12 +13,15 @@ import {
   restoreCommand,
   type BackupTask,
 } from "../../../../operator/resources/backup-commands.ts";
+import { restoreJob } from "../../../../operator/resources/restore-job.ts";
 import { storeAccess, type StoreAccess } from "../../../../operator/resources/store-access.ts";
 import type { EtcdBackupStore } from "../../../../operator/types/etcd-backup-store.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { fakeEtcd } from "../../../support/fake-etcd.ts";
 import { fakeS3, type FakeS3 } from "../../../support/fake-s3.ts";
 import { goldenFile } from "../../../support/golden.ts";
+import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator-objects.ts";
+import { PLATFORM } from "../../../support/operator-platform.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 /**
@@ -169,4 +172,17 @@ test.each([
   };
   expect(await operatorMain(args, { out: write, err: write })).toBe(2);
   expect(output).toContain(reason);
+});
+
+test("revisions do not go back when the first disk is lost and the backup is of an earlier life", async () => {
+  const [fetched, data] = [tempFolder(), tempFolder()];
+  writeFileSync(join(fetched, "old.db"), golden);
+  const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };
+  const restored = { ...etcdCluster(), status: { restoring, highestRevision: 1_000_000_500 } };
+  const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db" }, PLATFORM);
+  const { command = [], env = [] } = job.spec.template.spec.containers[0] ?? {};
+  for (const each of env) if ("value" in each) vi.stubEnv(each.name, each.value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { result } = await run(command.map((word) => word.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data)));
+  expect(result).toMatchObject({ revision: 2_000_000_500 });
 });
