@@ -7,6 +7,7 @@ import type { KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
 import type { CustomResource } from "./object-meta.ts";
 import { DOWNGRADE_COMES_FIRST } from "./server-schema.ts";
+import type { Rule } from "./schema.ts";
 import { VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
 
 /**
@@ -14,6 +15,16 @@ import { VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
  * characters, and a label has at most 63.
  */
 export const CLUSTER_NAME_MAX = 52;
+
+/**
+ * Refuses new clusters only: the API server drops the status of what is created, and gives one by default to what is stored.
+ * (`optionalOldSelf` needs Kubernetes 1.30.) The volumes of a deleted cluster can be adopted under no other name than its own.
+ */
+const NO_RESERVED_NAME: Rule = {
+  rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))",
+  message:
+    "a new EtcdCluster cannot be named default or kubernetes, as objects of Kubernetes itself are: choose another name, or write spec.bootstrap.adopt to bring a deleted one back",
+};
 
 /** A cluster of Kvorum servers. */
 export type EtcdCluster = CustomResource<"EtcdCluster", EtcdClusterSpec, EtcdClusterStatus>;
@@ -53,6 +64,7 @@ export const ETCD_CLUSTER: KindDefinition = {
         CLUSTER_NAME_MAX,
         "its pods and Services are named after it, such as NAME-0 and NAME-client",
       ),
+      NO_RESERVED_NAME,
       VOLUMES_DO_NOT_SHRINK,
       DOWNGRADE_COMES_FIRST,
     ],

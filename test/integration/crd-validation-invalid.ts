@@ -38,6 +38,9 @@ const CLUSTERS: readonly InvalidRow[] = [
   row("a cluster whose name is too long for its pods' labels", cluster({}, "x".repeat(53)), CLUSTER_NAME),
   row("a cluster whose name has a dot", cluster({}, "x.y"), CLUSTER_NAME),
   row("a cluster whose name begins with a digit", cluster({}, "3x"), CLUSTER_NAME),
+  ...["default", "kubernetes"].map((name) =>
+    row(`a new cluster named ${name}`, cluster({}, name), "a new EtcdCluster cannot be named default or kubernetes"),
+  ),
   row("a cluster without a spec", { ...cluster({}), spec: undefined }, "spec: Required value"),
   row("-1 replicas", cluster({ replicas: -1 }), REPLICAS),
   row("8 replicas", cluster({ replicas: 8 }), REPLICAS),

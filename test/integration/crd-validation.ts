@@ -32,6 +32,7 @@ await verdicts.conclude(async () => {
     for (const [title, manifest] of VALID) taken(server, title, manifest);
     for (const row of CHANGED) changeRefused(server, row);
     takenBack(server);
+    keptName(server);
     defaulted(server);
     explained(server);
     scaled(server);
@@ -106,6 +107,15 @@ function takenBack(server: BareApiServer): void {
   verdicts.check(wish.isDone, "a cluster that is there may be told to adopt what it found");
   const late = patchStatus(server, "resized", { volumeSize: "20Gi" });
   verdicts.check(late.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone, "volumes may be larger");
+}
+
+/** A stored cluster may have a name that is refused for new ones. */
+function keptName(server: BareApiServer): void {
+  const adopted = create(server, cluster({ bootstrap: { adopt: "former" } }, "default"));
+  const changed = server.kubectl(["patch", "etcd", "default", "--type=merge", "-p", '{"spec":{"bootstrap":null}}']);
+  const isKept = adopted.isDone && changed.isDone && patchStatus(server, "default", { replicas: 3 }).isDone;
+  verdicts.check(isKept, "a cluster named default can be adopted, and changed once it is stored");
+  server.kubectl(["delete", "etcd", "default", "--wait=false"]);
 }
 
 /** The defaults that the operator fills in by itself, in a template or a simulated cluster, are the API server's. */

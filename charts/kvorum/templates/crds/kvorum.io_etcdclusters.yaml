@@ -1144,6 +1144,8 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "the name of an EtcdCluster must have at most 52 characters, lower-case letters, digits and '-', and begin with a letter: its pods and Services are named after it, such as NAME-0 and NAME-client"
+            - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
+              message: "a new EtcdCluster cannot be named default or kubernetes, as objects of Kubernetes itself are: choose another name, or write spec.bootstrap.adopt to bring a deleted one back"
             - rule: self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))
               message: "storage.size must not be less than the volumes have, because they cannot shrink: write status.volumeSize or more, or restore a backup into a smaller cluster"
               fieldPath: .spec.storage.size
