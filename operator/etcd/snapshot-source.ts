@@ -47,7 +47,8 @@ export interface SourceEndpoint {
 
 /**
  * The healthy voters among the endpoints, the best one first: followers before the leader unless that is preferred, the
- * furthest log first; one that is alone need not be healthy. All must be of one cluster. Throws a SnapshotSourceError if there is none.
+ * furthest log first; one that is alone need not be healthy, nor vote.
+ * All must be of one cluster. Throws a SnapshotSourceError if there is none.
  */
 export async function findSnapshotSources(
   endpoints: readonly SourceEndpoint[],
@@ -56,7 +57,7 @@ export async function findSnapshotSources(
 ): Promise<readonly SnapshotSource[]> {
   const looks = await Promise.all(endpoints.map((endpoint) => look(endpoint, tls)));
   const healthy = looks.flatMap(({ endpoint, health }) =>
-    health.kind === "Running" && (health.healthy || preference === "Alone") && !health.isLearner
+    health.kind === "Running" && (preference === "Alone" || (health.healthy && !health.isLearner))
       ? [{ endpoint, member: health }]
       : [],
   );

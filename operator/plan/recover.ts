@@ -4,7 +4,7 @@ import type { Decision } from "./decision.ts";
 import { complaint } from "./member-pod.ts";
 import type { Observation, Recovery } from "./observation.ts";
 import { serves } from "./quorum.ts";
-import { type Survivor, majoritySurvives, survivors } from "./survivors.ts";
+import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** How long a starting member is waited for. One that never received its data starts for ever. */
 const STARTING_LIMIT_MS = 120_000;
@@ -31,11 +31,11 @@ function noSurvivor(observation: Observation, { member }: Recovery): string {
   return `${member} is not a survivor: ${pod ? complaint(observation, pod.ordinal) : "there is no such pod"}`;
 }
 
-/** One after the other: a store on a volume may have room for one Job only. */
+/** Learners too: one may have writes that no surviving voter has. One after the other: a store on a volume may have room for one Job only. */
 function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
   const inFlight = observation.latched.operation;
   const again = "raise spec.recovery.attempt to take new snapshots";
-  for (const { name, ordinal, process } of survivors(observation)) {
+  for (const { name, ordinal, process } of runningMembers(observation)) {
     const backup = backups.find((each) => each.ordinal === ordinal);
     const message = `${name} is backed up before anything is stopped`;
     // What was in flight keeps its phase: it goes on if the quorum returns.

@@ -4,7 +4,7 @@ import type { Decision } from "./decision.ts";
 import { complaint, hasFreshVolume, ordinalsWithoutPod } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
 import { serves } from "./quorum.ts";
-import { type Survivor, majoritySurvives, survivors } from "./survivors.ts";
+import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
 
 /** `status.quorumLostAt`. It names one outage, which lasts until a member is seen to serve. */
 export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
@@ -51,7 +51,7 @@ function noSurvivor(observation: Observation): string {
 /** Revisions are recorded once a minute, so the loss that is known is a lower bound. */
 function describe(observation: Observation, { name, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.latched;
-  const known = [...members, ...survivors(observation).map((each) => each.process)];
+  const known = [...members, ...runningMembers(observation).map((each) => each.process)];
   const behind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
   const contact = members.find((row) => row.name === name)?.lastContactTime ?? lostAt;
   return (

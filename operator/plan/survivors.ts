@@ -1,15 +1,20 @@
 import type { RunningMember } from "../types/running-member.ts";
 import type { Observation, Pod } from "./observation.ts";
 
-/** A voter that runs and can give a snapshot without a quorum. */
+/** A member that runs and can give a snapshot without a quorum. */
 export interface Survivor extends Pod {
   readonly process: RunningMember;
 }
 
-/** The survivors, the one that knows most first. That goes by what is committed: a later term alone says nothing. */
-export function survivors({ pods }: Observation): readonly Survivor[] {
+/** The voters that a cluster can be rebuilt from, the best one first. */
+export function survivors(observation: Observation): readonly Survivor[] {
+  return runningMembers(observation).filter(({ process }) => !process.isLearner);
+}
+
+/** Voters and learners, the one that knows most first. That goes by what is committed: a later term alone says nothing. */
+export function runningMembers({ pods }: Observation): readonly Survivor[] {
   return pods
-    .filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.process.isLearner && !pod.terminating)
+    .filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating)
     .toSorted(({ process: a }, { process: b }) => b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm);
 }
 

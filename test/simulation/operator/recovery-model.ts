@@ -54,7 +54,7 @@ export function voidRecovery(world: World): World {
 /** Backups end, and clients write as soon as there is a quorum. */
 export function recoveryHappening(world: World): Happening | undefined {
   if (!world.recovery || world.latched.life === RECOVERED_LIFE) return undefined;
-  for (const ordinal of runningVoters(world)) {
+  for (const ordinal of runningMembers(world)) {
     const state = world.recovery.backups[ordinal];
     if (state === "Pending")
       return { label: `backup ${ordinal} is verified`, world: setBackup(copyWorld(world), ordinal, "Verified") };
@@ -79,9 +79,12 @@ export function recoveryFaults(world: World): readonly Happening[] {
 export function isRecoveryDue(world: World): boolean {
   const { recovery, wanted, latched } = world;
   if (recovery?.isCurrent !== true || wanted === 0 || latched.life === RECOVERED_LIFE) return false;
-  const running = runningVoters(world);
+  const running = runningMembers(world);
   const isSpoilt = running.some((ordinal) => ["Failed", "Stale"].includes(recovery.backups[ordinal] ?? ""));
-  return running.includes(recovery.ordinal) && !isSpoilt;
+  const votes = world.members.some(
+    (member) => member.ordinal === recovery.ordinal && !member.isLearner && isAlive(world, member),
+  );
+  return votes && !isSpoilt;
 }
 
 /** What has to hold when a cluster is stopped to be rebuilt from that member. */
@@ -90,12 +93,12 @@ export function judgeRecovery(world: World, survivor: number): void {
   mustHold(recovery?.isCurrent === true, "a recovery begins that nobody asks for");
   mustHold(recovery.ordinal === survivor, "the cluster is rebuilt from a member that was not named");
   mustHold(!isServing(world), "a cluster that serves is rebuilt");
-  for (const ordinal of [survivor, ...runningVoters(world).filter((each) => slots[each]?.isHidden === false)]) {
+  for (const ordinal of [survivor, ...runningMembers(world).filter((each) => slots[each]?.isHidden === false)]) {
     const state = recovery.backups[ordinal];
     mustHold(state === "Verified", `the pods are stopped while the backup of ${ordinal} is ${state}`);
   }
 }
 
-function runningVoters(world: World): readonly number[] {
-  return world.members.filter((member) => !member.isLearner && isAlive(world, member)).map(({ ordinal }) => ordinal);
+function runningMembers(world: World): readonly number[] {
+  return world.members.filter((member) => isAlive(world, member)).map(({ ordinal }) => ordinal);
 }

@@ -50,9 +50,9 @@ test("without a healthy follower it is the leader; learners and sick members are
   expect(ids(await find([{ id: 1n }, { id: 2n, isSick: true }, { id: 3n, isLearner: true }]))).toEqual(["1"]);
 });
 
-test("one that is alone is taken without a quorum behind it, but not as a learner", async () => {
+test("one that is alone is taken without a quorum behind it, also as a learner", async () => {
   expect(ids(await find([{ id: 2n, leader: 0n, isSick: true }], "Alone"))).toEqual(["2"]);
-  await expect(find([{ id: 3n, isLearner: true }], "Alone")).rejects.toThrow("is a learner");
+  expect(ids(await find([{ id: 3n, isLearner: true }], "Alone"))).toEqual(["3"]);
 });
 
 test("when nobody can give a snapshot, it is said of each why", async () => {

@@ -28,6 +28,13 @@ test.each<readonly [words: string, observation: Observation]>([
   expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(words)]);
 });
 
+test("a learner is backed up too, and does not count towards a majority", () => {
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9 }) });
+  expect(plan(asked({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
+  const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
+  expect(plan(asked({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
+});
+
 test("a member that is starting is waited for, but not for ever", () => {
   const first = asked({}, pod(1, { process: { kind: "Starting" } }));
   const latched = { ...first.latched, members: memberTable(first) };

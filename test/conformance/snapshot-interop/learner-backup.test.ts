@@ -1,0 +1,31 @@
+import { expect, onTestFinished, test } from "vitest";
+import { takeBackup } from "../../../operator/backup/take-backup.ts";
+import { VolumeStore } from "../../../operator/backup/volume-store.ts";
+import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
+import { testWorld } from "../../support/job-world.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+test("a learner whose voters are gone gives a verified backup", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  await cluster.member(0).client.put("key", "value");
+  await new MembershipDriver(cluster).addLearner();
+  const { client, clientUrl, peerUrl } = cluster.member(1);
+  await expect
+    .poll(async () => (await client.range({ key: Buffer.from("key"), serializable: true })).kvs)
+    .toHaveLength(1);
+  await cluster.member(0).kill();
+  const manifest = await takeBackup({
+    place: { namespace: "ns", cluster: "x", clusterUid: "uid", backup: "b" },
+    endpoints: [{ endpoint: clientUrl, peerUrl }],
+    isAlone: true,
+    store: new VolumeStore(nodeDisk, tempFolder()),
+    workFolder: tempFolder(),
+    world: testWorld(),
+  });
+  expect(manifest.revision).toBe(2);
+});
