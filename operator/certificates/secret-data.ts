@@ -29,6 +29,7 @@ export function secretText(data: SecretData | undefined, key: string): string | 
 
 /** What was read of Secrets that the caches hold: each look at a cluster asks for it again. */
 const certificates = new WeakMap<SecretData, X509Certificate | undefined>();
+const keyOwners = new WeakMap<SecretData, X509Certificate>();
 const authorities = new WeakMap<SecretData, readonly X509Certificate[]>();
 
 /** The certificate in a Secret, if there is one that can be read. */
@@ -59,8 +60,10 @@ export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate
 
 /** Why the Secret's key is not that certificate's; undefined: it is. */
 export function keyFlaw(data: SecretData | undefined, certificate: X509Certificate): string | undefined {
+  if (data && keyOwners.get(data) === certificate) return undefined;
   try {
     const isItsKey = certificate.checkPrivateKey(createPrivateKey(secretText(data, "tls.key") ?? ""));
+    if (data && isItsKey) keyOwners.set(data, certificate);
     return isItsKey ? undefined : "the key is another certificate's";
   } catch {
     return "the key cannot be read";
