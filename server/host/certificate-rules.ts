@@ -35,13 +35,14 @@ export function nameRefusal(
   if (allowedCommonNames.length === 0 && allowedHostnames.length === 0) return undefined;
   const isAllowed =
     allowedCommonNames.length > 0
-      ? commonNamesOf(certificate).some((name) => allowedCommonNames.includes(name))
+      ? allowedCommonNames.includes(commonNameOf(certificate))
       : allowedHostnames.some((host) => hostRefusal(certificate.names, host) === undefined);
   return isAllowed ? undefined : "client certificate authentication failed";
 }
 
-function commonNamesOf({ x509 }: Certificate): readonly string[] {
+/** Of several the last one counts, as in Go. */
+function commonNameOf({ x509 }: Certificate): string {
   const { subject } = x509.toLegacyObject();
   // Of several there is a list, of none nothing, whatever the type says.
-  return [(subject as Partial<PeerCertificate["subject"]> | undefined)?.CN ?? []].flat();
+  return [(subject as Partial<PeerCertificate["subject"]> | undefined)?.CN ?? []].flat().at(-1) ?? "";
 }

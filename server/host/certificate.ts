@@ -33,14 +33,19 @@ const VERSION = 0xa0;
 const EXTENSIONS = 0xa3;
 const BOOLEAN = 0x01;
 const INTEGER = 0x02;
+const OCTET_STRING = 0x04;
+/** Of the name of a distribution point, and within that of a full name. */
+const POINT_NAME = 0xa0;
 
 /** Extensions by the last number of their identifier (2.5.29.N). */
 const KEY_USAGE = "551d0f";
 const ALTERNATIVE_NAMES = "551d11";
 const BASIC_CONSTRAINTS = "551d13";
 const NAME_CONSTRAINTS = "551d1e";
+const DISTRIBUTION_POINTS = "551d1f";
+const EXTENDED_KEY_USAGE = "551d25";
 /** Those that may be critical and need no look here: revocation lists, policies, the issuer's key, purposes. */
-const HARMLESS = new Set(["551d1f", "551d20", "551d21", "551d23", "551d24", "551d25", "551d36"]);
+const HARMLESS = new Set([DISTRIBUTION_POINTS, "551d20", "551d21", "551d23", "551d24", EXTENDED_KEY_USAGE, "551d36"]);
 
 /** keyCertSign is the sixth bit from the left. */
 const KEY_CERT_SIGN = 0x04;
@@ -58,6 +63,7 @@ export function readCertificate(x509: X509Certificate): Certificate {
   // Serial number, algorithm, issuer, dates, subject, key.
   const [, , issuer, , subject] = fields;
   const extensions = extensionsOf(fields.find(({ tag }) => tag === EXTENSIONS));
+  checkDistributionPoints(extensions.get(DISTRIBUTION_POINTS));
   const names = extensions.get(ALTERNATIVE_NAMES);
   const constraints = extensions.get(NAME_CONSTRAINTS);
   const read = {
@@ -72,11 +78,25 @@ export function readCertificate(x509: X509Certificate): Certificate {
     isVersion3: innerElements(all.find(({ tag }) => tag === VERSION))[0]?.content[0] === 2,
     ...basicConstraints(extensions.get(BASIC_CONSTRAINTS)),
     maySign: maySign(extensions.get(KEY_USAGE)),
-    // Not always there, whatever its type says.
-    purposes: x509.keyUsage,
+    purposes: purposesOf(x509, extensions.get(EXTENDED_KEY_USAGE)),
     ...read,
     hasUnknownDemand: [...extensions].some(([id, { isCritical }]) => isCritical && !isKnown(id, read)),
   };
+}
+
+/** Go takes only full names. For each relative one OpenSSL copies the issuer's name: 20 KB take seconds. */
+function checkDistributionPoints(extension: Extension | undefined): void {
+  const parts = innerElements(extension && derElements(extension.value)[0]).flatMap(innerElements);
+  if (parts.some(({ tag, content }) => tag === POINT_NAME && content[0] !== POINT_NAME))
+    throw new Error("x509: invalid CRL distribution point");
+}
+
+function purposesOf(x509: X509Certificate, extension: Extension | undefined): readonly string[] | undefined {
+  if (!extension) return undefined;
+  // Missing if it cannot be read, whatever its type says.
+  const purposes = x509.keyUsage as readonly string[] | undefined;
+  if (!purposes) throw new Error("x509: invalid extended key usages");
+  return purposes.length > 0 ? purposes : undefined;
 }
 
 function isKnown(id: string, { names, constraints }: Pick<Certificate, "names" | "constraints">): boolean {
@@ -90,7 +110,7 @@ function extensionsOf(element: DerElement | undefined): ReadonlyMap<string, Exte
   for (const extension of element ? innerElements(derElements(element.content)[0]) : []) {
     const [id, ...rest] = innerElements(extension);
     const value = rest.at(-1);
-    if (!id || !value) throw new Error("x509: malformed extension");
+    if (!id || value?.tag !== OCTET_STRING) throw new Error("x509: malformed extension");
     if (found.has(hexOf(id))) throw new Error("x509: certificate contains duplicate extensions");
     const isCritical = rest.length > 1 && rest[0]?.tag === BOOLEAN && rest[0].content[0] !== 0;
     found.set(hexOf(id), { isCritical, value: value.content });

@@ -4,14 +4,22 @@ import { RECORD_HEADER_BYTES, type RecordOpener } from "./record-opener.ts";
 const CHANGE_CIPHER_SPEC = 20;
 const HANDSHAKE = 22;
 const APPLICATION_DATA = 23;
+const CLIENT_HELLO = 1;
 const CERTIFICATE = 11;
+const CLIENT_KEY_EXCHANGE = 16;
+const FINISHED = 20;
 const COMPRESSED_CERTIFICATE = 25;
 const MESSAGE_HEADER_BYTES = 4;
 
-/** What may come up to the end of the certificates: OpenSSL takes 100 KiB of those, and the smallest usual record has 512 bytes. */
-const MAX_BYTES = 128 * 1024;
+/** What a handshake may bring: OpenSSL takes 100 KiB of certificates, and the smallest usual record has 512 bytes. */
+const MAX_BYTES = 192 * 1024;
 const MAX_RECORDS = 256;
 
+/** Extensions of a hello with lists of names (status_request, certificate_authorities): OpenSSL keeps fifty times their size. */
+const NAME_LISTS: ReadonlySet<number> = new Set([5, 47]);
+const MAX_NAME_LIST_BYTES = 4096;
+
+const TOO_LONG = "tls: handshake is too long";
 const UNEXPECTED = "local error: tls: unexpected message";
 
 export interface ScreenHooks {
@@ -41,6 +49,8 @@ export class HandshakeScreen {
 
   /** Passes the input on record by record, since one brings the keys for the next. Throws if it is refused or is no handshake. */
   take(input: Buffer, pass: (bytes: Buffer) => void): void {
+    this.#bytes += input.length;
+    if (this.#bytes > MAX_BYTES) throw new Error(TOO_LONG);
     let rest: Buffer = Buffer.concat([this.#input, input]);
     while (rest.length > 0) {
       const length = this.#isThrough ? rest.length : this.#screenRecord(rest);
@@ -58,8 +68,7 @@ export class HandshakeScreen {
       throw new Error(this.#records === 0 ? "tls: first record does not look like a TLS handshake" : UNEXPECTED);
     const length = input.length < RECORD_HEADER_BYTES ? Infinity : RECORD_HEADER_BYTES + input.readUInt16BE(3);
     if (input.length < length) return 0;
-    this.#bytes += length;
-    if (this.#bytes > MAX_BYTES || ++this.#records > MAX_RECORDS) throw new Error("tls: handshake is too long");
+    if (++this.#records > MAX_RECORDS) throw new Error(TOO_LONG);
     if (type === HANDSHAKE || type === APPLICATION_DATA) this.#readRecord(type, input.subarray(0, length));
     return this.#isThrough ? input.length : length;
   }
@@ -79,8 +88,10 @@ export class HandshakeScreen {
     while (rest.length >= MESSAGE_HEADER_BYTES && rest.length >= MESSAGE_HEADER_BYTES + rest.readUIntBE(1, 3)) {
       const [body, next] = vector(rest.subarray(1), 3);
       if (rest[0] === COMPRESSED_CERTIFICATE) throw new Error(UNEXPECTED);
-      if (rest[0] === CERTIFICATE) {
-        this.#hooks.onCertificates(certificatesIn(body, this.#open !== undefined));
+      if (rest[0] === CLIENT_HELLO) checkHello(body);
+      if (rest[0] === CERTIFICATE) this.#hooks.onCertificates(certificatesIn(body, this.#open !== undefined));
+      // OpenSSL takes no certificates after any of these.
+      if (rest[0] === CERTIFICATE || rest[0] === CLIENT_KEY_EXCHANGE || rest[0] === FINISHED) {
         this.#isThrough = true;
         this.#message = Buffer.alloc(0);
         return;
@@ -88,6 +99,16 @@ export class HandshakeScreen {
       rest = next;
     }
     this.#message = rest;
+  }
+}
+
+/** Version and random, session id, cipher suites and compression methods stand before the extensions (RFC 8446 §4.1.2). */
+function checkHello(body: Buffer): void {
+  const tail = [1, 2, 1].reduce((rest, lengthBytes) => vector(rest, lengthBytes)[1], body.subarray(2 + 32));
+  for (let extensions = tail.subarray(2); extensions.length > 0;) {
+    const [content, rest] = vector(extensions.subarray(2), 2);
+    if (NAME_LISTS.has(extensions.readUInt16BE(0)) && content.length > MAX_NAME_LIST_BYTES) throw new Error(TOO_LONG);
+    extensions = rest;
   }
 }
 

@@ -12,6 +12,7 @@ const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 interface TlsHandle {
   readonly fd: number;
   reading: boolean;
+  onerror: (error: Error & { readonly library?: string }) => void;
   readStart(): number;
   readStop(): number;
   receive(bytes: Buffer): void;
@@ -23,7 +24,7 @@ export interface HandshakeHold {
   /** Resolves when more input may be worked on. */
   readonly turn?: (() => Promise<void>) | undefined;
   /** Gives OpenSSL what it may see of the input. Throws to end the connection. */
-  readonly screen?: ((input: Buffer, pass: (bytes: Buffer) => void) => void) | undefined;
+  readonly screen: (input: Buffer, pass: (bytes: Buffer) => void) => void;
 }
 
 /**
@@ -51,18 +52,26 @@ export class HeldHandshake {
     handle.readStop();
     // Node starts reading unless it believes that it has.
     handle.reading = true;
+    const { onerror } = handle;
+    // OpenSSL's own check of the chain, whose verdict nobody asks, leaves its errors behind, and Node would fail the next read with them.
+    // A handshake that has failed says so in the name of the SSL library.
+    handle.onerror = (error) => {
+      if (!this.#isHeld || error.library === undefined || error.message.includes("SSL routines"))
+        onerror.call(handle, error);
+    };
     this.#socket.prependOnceListener("secure", () => this.#release());
     this.#socket.once("close", () => this.#timer?.cancel());
     this.#run().catch((error: unknown) => this.#socket.destroy(error as Error));
   }
 
   async #run(): Promise<void> {
-    const { first, turn, screen = (input, pass) => pass(input) } = this.#hold;
+    const { first, turn, screen } = this.#hold;
     const pass = (bytes: Buffer): void => this.#handle()?.receive(bytes);
     // The socket's owner adds its listeners first.
     await Promise.resolve();
     if (first) screen(first, pass);
-    for (let handle = this.#handle(); handle && this.#isHeld; handle = this.#handle()) {
+    for (let handle = this.#handle(); handle; handle = this.#handle()) {
+      if (!this.#isHeld) return;
       const input = readNow(handle.fd);
       if (input === undefined) await this.#pause();
       // Node finds the end of the input, too.
@@ -83,6 +92,8 @@ export class HeldHandshake {
 
   #release(): void {
     this.#isHeld = false;
+    // Clears those errors.
+    this.#socket.getX509Certificate();
     this.#handle()?.readStart();
   }
 

@@ -25,7 +25,7 @@ export function screenCertificates(socket: TLSSocket, { otherSide, judge, ...hol
     opener: () => secret && recordOpener(socket.getCipher().standardName, secret),
     onCertificates: (chain) => {
       const shown = readShown(chain);
-      const refusal = shown.length === 0 ? undefined : judge?.refusalOf(shown);
+      const refusal = shown.length === 0 ? `tls: ${otherSide} didn't provide a certificate` : judge?.refusalOf(shown);
       if (refusal !== undefined) throw new Error(refusal);
       if (judge) judged.set(socket, shown);
     },

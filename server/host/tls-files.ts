@@ -1,4 +1,3 @@
-import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { connect, createSecureContext, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
@@ -6,9 +5,9 @@ import { CLIENT, SERVER } from "./certificate-chain.ts";
 import { CertificateJudge } from "./certificate-judge.ts";
 import { hostRefusal } from "./certificate-names.ts";
 import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-rules.ts";
-import { HeldHandshake } from "./held-handshake.ts";
+import { guardRecords } from "./guard-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
-import { FreshMaterial, TlsFileError, type TlsMaterial, type TlsProtocol } from "./tls-material.ts";
+import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
 /** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
 export interface TlsFiles extends TlsProtocol, CertificateRules {
@@ -47,7 +46,7 @@ export class ServerTls {
    */
   accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket {
     if (this.#material.refresh()) this.#context = undefined;
-    this.#context ??= serverContext(this.#material.current);
+    this.#context ??= createSecureContext({ ...this.#material.current, honorCipherOrder: true });
     const first = bufferedInput(plain);
     const socket = new TLSSocket(plain, {
       isServer: true,
@@ -59,11 +58,8 @@ export class ServerTls {
     });
     // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
     (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
-    // OpenSSL's own check leaves an error behind if it has tried the wrong one of two intermediates of one name, and the next read
-    // would fail with that. This call clears it.
-    socket.once("secure", () => void socket.getX509Certificate());
-    if (this.#asksForCertificates) screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
-    else new HeldHandshake(socket, { first, turn }).start();
+    guardRecords(socket);
+    screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
     return socket;
   }
 
@@ -74,19 +70,6 @@ export class ServerTls {
     if (shown.length === 0) return "tls: client didn't provide a certificate";
     return this.#callerRefusal(shown, socket.remoteAddress);
   }
-}
-
-/**
- * OpenSSL needs the authorities only to name them to callers. If two have one name it gets none: it would try the wrong one, and
- * end a handshake that comes in pieces with that error.
- */
-function serverContext(material: TlsMaterial): SecureContext {
-  const names = material.ca?.map((pem) => new X509Certificate(pem).subject) ?? [];
-  return createSecureContext({
-    ...material,
-    honorCipherOrder: true,
-    ...(new Set(names).size < names.length && { ca: [] }),
-  });
 }
 
 /** Takes all that has been read already: Node would give it to OpenSSL unseen. */
@@ -118,7 +101,11 @@ export function clientTls(
     secureContext ??= createSecureContext(material.current);
     // A session that is taken up again shows no certificates.
     const socket = connect({ ...options, secureContext, session: undefined, rejectUnauthorized: false });
-    socket.prependOnceListener("connect", () => screenCertificates(socket, { otherSide: "server", judge }));
+    // Not before: Node takes a new handle for each address that it tries.
+    socket.prependOnceListener("connect", () => {
+      guardRecords(socket);
+      screenCertificates(socket, { otherSide: "server", judge });
+    });
     if (!isVerified) return socket;
     // Node has no other place for a verdict of one's own. What was written before waits until these listeners are through.
     socket.prependOnceListener("secureConnect", () => {

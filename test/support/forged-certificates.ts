@@ -12,8 +12,11 @@ const EC_KEY = der(6, "2a8648ce3d0201");
 const SIGNATURE = der(0x30, der(6, "2a8648ce3d040302"));
 export const IS_AUTHORITY = der(0x30, der(6, "551d13"), der(4, der(0x30, "0101ff")));
 export const NAMES_LOOPBACK = der(0x30, der(6, "551d11"), der(4, der(0x30, der(0x87, "7f000001"))));
+export const RELATIVE_CRL = der(0x30, der(6, "551d1f"), der(4, der(0x30, der(0x30, der(0xa0, der(0xa1))))));
+export const BROKEN_PURPOSES = der(0x30, der(6, "551d25"), der(4, der(0x30, "0500")));
 
 export interface Party {
+  /** Common names, with commas between. */
   readonly name: string;
   readonly privateKey: KeyObject;
   readonly spki: Buffer;
@@ -34,7 +37,10 @@ export function forge(subject: Party, issuer: Party, extensions: readonly Buffer
 }
 
 function nameOf({ name }: Party): Buffer {
-  return der(0x30, der(0x31, der(0x30, der(6, "550403"), der(12, Buffer.from(name)))));
+  return der(
+    0x30,
+    Buffer.concat(name.split(",").map((one) => der(0x31, der(0x30, der(6, "550403"), der(12, Buffer.from(one)))))),
+  );
 }
 
 /** An extension that nobody knows, with a text in it. */

@@ -1,3 +1,4 @@
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect as connectPlain, createServer as createPlainServer, type AddressInfo, type Server } from "node:net";
@@ -5,9 +6,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { clientTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
+import { readShown } from "../../../server/host/shown-certificates.ts";
+import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import { compressedKey, forge, IS_AUTHORITY, NAMES_LOOPBACK, ownCurveKey } from "../../support/forged-certificates.ts";
-import { party, quote, rsaKey, type Party } from "../../support/forged-certificates.ts";
+import { BROKEN_PURPOSES, party, quote, RELATIVE_CRL, rsaKey, type Party } from "../../support/forged-certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { askTls, listenTls } from "../../support/tls-port.ts";
@@ -67,6 +69,7 @@ const HOSTILE = [
   ["a compressed point", member, withKey(compressedKey()), "unsupported public key"],
   ["a huge exponent", member, withKey(rsaKey(384, 384)), "unsupported public key"],
   ["a huge modulus", member, withKey(rsaKey(2048, 3)), "unsupported public key"],
+  ["a relative distribution point", member, GOOD + forge(upper, upper, [RELATIVE_CRL]), "distribution point"],
   ["many certificates", member, GOOD + ROOT.repeat(17), "only that and its issuers"],
   ["large certificates", member, GOOD + forge(upper, upper, [quote("x".repeat(30_000))]), "only that and its issuers"],
 ] as const;
@@ -104,6 +107,22 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
     expect(await askTls(await trickle(port), inSmallRecords)).toBe("member");
   });
 
+  test("of two intermediates of one name the second vouches", async () => {
+    const cert =
+      forge(member, upper, [NAMES_LOOPBACK]) +
+      forge(party(upper.name), root, [IS_AUTHORITY]) +
+      forge(upper, root, [IS_AUTHORITY]);
+    expect(await askTls(await trickle((await listenTls(memberFiles())).port), caller({ maxVersion, cert }))).toBe(
+      "member",
+    );
+  });
+
+  test("a caller without a certificate is sent away before it speaks", async () => {
+    const { port, rejections } = await listenTls(memberFiles());
+    caller({ maxVersion })({ port, host: "127.0.0.1" }).on("error", () => undefined);
+    await expect.poll(() => rejections).toEqual(["tls: client didn't provide a certificate"]);
+  });
+
   test("either of two authorities of one name vouches, also if the handshake comes in pieces", async () => {
     const twin = party(root.name);
     const { port } = await listenTls(memberFiles(ROOT + forge(twin, twin, [IS_AUTHORITY])));
@@ -125,4 +144,65 @@ test.each<SecureContextOptions>([
   expect(await askTls((await listenTls(files)).port, caller({ ...options, cert: GOOD }))).toBe("member");
   const server = createServer({ ...options, cert: GOOD, key: keyOf(member) }, (socket) => socket.resume().end("hello"));
   expect(await askTls(await portOf(server), clientTls(files, silentLogger))).toBe("member");
+});
+
+test("purposes that cannot be read are not taken for any purpose", () => {
+  const der = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
+  expect(() => readShown([der])).toThrow("invalid extended key usages");
+});
+
+test("of several common names the last one has to be allowed", async () => {
+  const { port } = await listenTls({ ...memberFiles(), allowedCommonNames: ["peer"] });
+  const named = (name: string): TlsConnect => caller({ cert: forge({ ...member, name }, root, [NAMES_LOOPBACK]) });
+  expect(await askTls(port, named("other,peer"))).toBe("member");
+  await expect(askTls(port, named("peer,other"))).rejects.toThrow();
+});
+
+/** Hexadecimal bytes behind their length. */
+const sized = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
+
+test("a hello with thousands of names is refused, also where no certificate is asked for", async () => {
+  const { port, rejections } = await listenTls({ ...memberFiles(), trustedCaFile: undefined });
+  const names = `002f${sized(sized("00023000".repeat(3000)))}`;
+  const hello = `0100${sized(`0303${"00".repeat(33)}${sized("1301")}0100${sized(names)}`)}`;
+  connectPlain(port, "127.0.0.1")
+    .on("error", () => undefined)
+    .write(`160301${sized(hello)}`, "hex");
+  await expect.poll(() => rejections).toEqual(["tls: handshake is too long"]);
+});
+
+/** A port whose owner ignores errors; `ends` has the first one of each connection that was closed. */
+async function carelessPort(): Promise<{ readonly port: number; readonly ends: readonly string[] }> {
+  const tls = new ServerTls({ ...memberFiles(), trustedCaFile: undefined }, silentLogger);
+  const ends: string[] = [];
+  const server = createPlainServer((plain) => {
+    const socket = tls.accept(plain, [], () => Promise.resolve()).resume();
+    socket.once("secure", () => socket.write("hello"));
+    socket.once("error", ({ message }: Error) => socket.once("close", () => ends.push(message)));
+  });
+  return { port: await portOf(server), ends };
+}
+
+test("a bad record ends its connection", async () => {
+  const { port, ends } = await carelessPort();
+  const far = connectPlain(port, "127.0.0.1").on("error", () => undefined);
+  const way = await portOf(createPlainServer((near) => near.pipe(far, { end: false }).pipe(near)));
+  const client = caller({})({ port: way, host: "127.0.0.1" }).on("error", () => undefined);
+  await once(client, "data");
+  far.write(Buffer.alloc(100));
+  await expect.poll(() => ends).toHaveLength(1);
+});
+
+test("a flood of key updates ends its connection", async () => {
+  const { port, ends } = await carelessPort();
+  const client = spawn("openssl", ["s_client", "-connect", `127.0.0.1:${String(port)}`], {
+    stdio: ["pipe", "ignore", "ignore"],
+  });
+  client.stdin.on("error", () => undefined);
+  const typing = setInterval(() => client.stdin.write("k\n"), 5);
+  onTestFinished(() => {
+    clearInterval(typing);
+    client.kill();
+  });
+  await expect.poll(() => ends).toEqual(["tls: too many non-advancing records"]);
 });
