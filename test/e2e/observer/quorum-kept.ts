@@ -11,10 +11,10 @@ const FEWEST_VOTERS = 3;
 export function quorumKept(looks: readonly Look[]): readonly string[] {
   const violations: string[] = [];
   let before: Look | undefined;
-  for (const look of looks) {
+  for (const [at, look] of looks.entries()) {
     if (before && look.wanted > 0 && !look.isDeleting) {
       const step = stepBetween(before, look);
-      const lack = step && lackOfQuorum(before, look, step);
+      const lack = step && lackOfQuorum(before, look, step, looks[at + 1]);
       if (step && lack !== undefined) violations.push(`${momentOf(look, looks[0])}: ${step.text}, and ${lack}`);
     }
     before = look.members ? look : before && { ...look, members: before.members ?? [] };
@@ -44,12 +44,18 @@ function stepBetween(before: Look, after: Look): OperatorStep | undefined {
   return { text: `the operator changed the voters (${[...come, ...gone].join(" ")})`, isStop: false };
 }
 
-/** A voter counts as healthy if its pod stays and its process has answered with a leader just before or just after. */
-function lackOfQuorum(before: Look, after: Look, { isStop }: OperatorStep): string | undefined {
+/**
+ * A voter counts as healthy if its pod stays and its process has answered with a leader just before or just after.
+ * A new one has until the next look: it can be promoted before the observer has connected to it.
+ */
+function lackOfQuorum(before: Look, after: Look, { isStop }: OperatorStep, next = after): string | undefined {
   const voters = votersOf(after.members ? after : before);
   if (isStop && voters.length < FEWEST_VOTERS) return undefined;
   const healthy = voters.filter(({ id }) => {
-    const pods = [before, after].flatMap((look) => look.pods.filter(({ process }) => process?.memberId === id));
+    const isNew = !votersOf(before).some((voter) => voter.id === id);
+    const pods = [before, after, isNew ? next : after].flatMap((look) =>
+      look.pods.filter(({ process }) => process?.memberId === id),
+    );
     const now = after.pods.find(({ uid }) => pods.some((pod) => pod.uid === uid));
     return now !== undefined && !now.isTerminating && pods.some(({ process }) => process?.hasLeader);
   });
