@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import { namesIn, NO_NAMES, type CertificateNames } from "./certificate-names.ts";
-import { derElements, hexOf, innerElements, type DerElement } from "./der.ts";
+import { derElements, hexOf, innerElements, OCTET_STRING, type DerElement } from "./der.ts";
 import { constraintsIn, type NameConstraints } from "./name-constraints.ts";
 
 /** What the checks of a chain ask of a certificate (RFC 5280 §4). */
@@ -33,7 +33,6 @@ const VERSION = 0xa0;
 const EXTENSIONS = 0xa3;
 const BOOLEAN = 0x01;
 const INTEGER = 0x02;
-const OCTET_STRING = 0x04;
 /** Of the name of a distribution point, and within that of a full name. */
 const POINT_NAME = 0xa0;
 

@@ -21,6 +21,26 @@ export function innerElements(element: DerElement | undefined): readonly DerElem
   return element ? derElements(element.content) : [];
 }
 
+const CONSTRUCTED = 0x20;
+export const OCTET_STRING = 0x04;
+
+/** How many elements a reader can find at any depth, also within octet strings. What cannot be read counts as the most that fit. */
+export function countElements(bytes: Uint8Array): number {
+  let count = 0;
+  const waiting = [bytes];
+  for (let next = waiting.pop(); next; next = waiting.pop()) {
+    try {
+      for (const { tag, content } of derElements(next)) {
+        count++;
+        if ((tag & CONSTRUCTED) !== 0 || tag === OCTET_STRING) waiting.push(content);
+      }
+    } catch {
+      count += next.length / 2;
+    }
+  }
+  return count;
+}
+
 /** An element's content in hexadecimal. */
 export function hexOf(element: DerElement | undefined): string {
   return Buffer.from(element?.content ?? []).toString("hex");

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { readCertificate, type Certificate } from "./certificate.ts";
-import { derElements, hexOf, innerElements, type DerElement } from "./der.ts";
+import { countElements, derElements, hexOf, innerElements, type DerElement } from "./der.ts";
 
 /**
  * What may be shown beside one's own certificate. Anybody can append to a good chain, and OpenSSL checks each signature, and each name
@@ -8,6 +8,8 @@ import { derElements, hexOf, innerElements, type DerElement } from "./der.ts";
  */
 const MAX_OTHERS = 16;
 const MAX_OTHERS_BYTES = 20 * 1024;
+/** An ordinary certificate of an authority has 60 to 120. */
+const MAX_OTHERS_ELEMENTS = 1024;
 
 /** The tags of version (if any), serial number, algorithm, issuer, dates, subject and key (RFC 5280 §4.1). */
 const FIELDS = /^(a0)?023030303030/;
@@ -24,13 +26,10 @@ const MAX_EXPONENT_BYTES = 4;
 
 /** Reads what a stranger has shown, in DER, at a bounded cost. Throws if it is refused. */
 export function readShown(chain: readonly Buffer[]): readonly Certificate[] {
-  const others = chain.slice(1);
-  if (others.length > MAX_OTHERS || others.reduce((sum, { length }) => sum + length, 0) > MAX_OTHERS_BYTES) {
+  if (isTooMuch(chain.slice(1)))
     throw new Error(
-      `tls: more than ${String(MAX_OTHERS)} certificates or ${String(MAX_OTHERS_BYTES)} bytes follow the other side's own: ` +
-        "its certificate file should hold only that and its issuers",
+      "tls: too much follows the other side's own certificate: its file should hold only that and its issuers",
     );
-  }
   try {
     return chain.map(readOne);
   } catch (error) {
@@ -38,11 +37,23 @@ export function readShown(chain: readonly Buffer[]): readonly Certificate[] {
   }
 }
 
+function isTooMuch(others: readonly Buffer[]): boolean {
+  const total = (of: (der: Buffer) => number): number => others.reduce((sum, der) => sum + of(der), 0);
+  return (
+    others.length > MAX_OTHERS ||
+    total(({ length }) => length) > MAX_OTHERS_BYTES ||
+    total(countElements) > MAX_OTHERS_ELEMENTS
+  );
+}
+
 function readOne(der: Buffer): Certificate {
   if (!isUsualKey(keyIn(der))) throw new Error("x509: unsupported public key");
   // Node looks for PEM first, also in the middle of DER: it would find a good certificate that a forged one quotes.
   const pem = `-----BEGIN CERTIFICATE-----\n${der.toString("base64")}\n-----END CERTIFICATE-----\n`;
-  return readCertificate(new X509Certificate(pem));
+  const x509 = new X509Certificate(pem);
+  // As in Go. It would not be found in a revocation list.
+  if (x509.serialNumber.startsWith("-")) throw new Error("x509: negative serial number");
+  return readCertificate(x509);
 }
 
 /** The parts of SubjectPublicKeyInfo. */

@@ -6,6 +6,7 @@ import { CertificateJudge } from "./certificate-judge.ts";
 import { hostRefusal } from "./certificate-names.ts";
 import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-rules.ts";
 import { guardRecords } from "./guard-records.ts";
+import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
 import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
@@ -59,6 +60,7 @@ export class ServerTls {
     // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
     (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
     guardRecords(socket);
+    paceRecords(socket);
     screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
     return socket;
   }

@@ -3,9 +3,11 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect as connectPlain, createServer as createPlainServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { paceRecords } from "../../../server/host/pace-records.ts";
 import { readShown } from "../../../server/host/shown-certificates.ts";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import { compressedKey, forge, IS_AUTHORITY, NAMES_LOOPBACK, ownCurveKey } from "../../support/forged-certificates.ts";
@@ -70,6 +72,12 @@ const HOSTILE = [
   ["a huge exponent", member, withKey(rsaKey(384, 384)), "unsupported public key"],
   ["a huge modulus", member, withKey(rsaKey(2048, 3)), "unsupported public key"],
   ["a relative distribution point", member, GOOD + forge(upper, upper, [RELATIVE_CRL]), "distribution point"],
+  [
+    "hundreds of names",
+    member,
+    GOOD + forge(party("a,".repeat(400)), upper, [IS_AUTHORITY]),
+    "only that and its issuers",
+  ],
   ["many certificates", member, GOOD + ROOT.repeat(17), "only that and its issuers"],
   ["large certificates", member, GOOD + forge(upper, upper, [quote("x".repeat(30_000))]), "only that and its issuers"],
 ] as const;
@@ -149,6 +157,23 @@ test.each<SecureContextOptions>([
 test("purposes that cannot be read are not taken for any purpose", () => {
   const der = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
   expect(() => readShown([der])).toThrow("invalid extended key usages");
+});
+
+test("a negative serial number is refused", () => {
+  const hex = Buffer.from(GOOD.replaceAll(/-.*-/g, ""), "base64").toString("hex");
+  expect(() => readShown([Buffer.from(hex.replace("a003020102020105", "a003020102020185"), "hex")])).toThrow(
+    "negative serial",
+  );
+});
+
+test("records that come without end are read in many turns, all of them", async () => {
+  let left = 2000;
+  const source = new Readable({ read: () => void source.push(left-- > 0 ? Buffer.of(1) : null) });
+  paceRecords(source);
+  source.resume();
+  await new Promise(setImmediate);
+  expect(left).toBeGreaterThan(1000);
+  await once(source, "end");
 });
 
 test("of several common names the last one has to be allowed", async () => {
