@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { connect, createSecureContext, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
+import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { CLIENT, SERVER } from "./certificate-chain.ts";
 import { CertificateJudge } from "./certificate-judge.ts";
@@ -8,6 +8,7 @@ import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-r
 import { guardRecords } from "./guard-records.ts";
 import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
+import { secureContextOf } from "./secure-context.ts";
 import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
 /** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
@@ -47,7 +48,7 @@ export class ServerTls {
    */
   accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket {
     if (this.#material.refresh()) this.#context = undefined;
-    this.#context ??= createSecureContext({ ...this.#material.current, honorCipherOrder: true });
+    this.#context ??= secureContextOf(this.#material.current);
     const first = bufferedInput(plain);
     const socket = new TLSSocket(plain, {
       isServer: true,
@@ -100,7 +101,7 @@ export function clientTls(
   let secureContext: SecureContext | undefined;
   return (options) => {
     if (material.refresh()) secureContext = undefined;
-    secureContext ??= createSecureContext(material.current);
+    secureContext ??= secureContextOf(material.current);
     // A session that is taken up again shows no certificates.
     const socket = connect({ ...options, secureContext, session: undefined, rejectUnauthorized: false });
     // Not before: Node takes a new handle for each address that it tries.

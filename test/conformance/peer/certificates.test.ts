@@ -72,7 +72,7 @@ test("a caller's certificate is good where it is for etcd", async () => {
   expect(await table((one) => isAnswered(theirs, client(one)))).toEqual(expected);
   const ours = await listenTls({ ...server, trustedCaFile });
   expect(await table((one) => isAnswered(ours.port, client(one)))).toEqual(expected);
-  // Chains are read in another way where no two trusted authorities have signed each other, and TLS 1.2 reads at another time.
+  // OpenSSL has the authorities only if no two have signed each other, and TLS 1.2 sends chains in another form.
   const alone = (one: CertificateCase) => listenTls({ ...server, trustedCaFile: `${filesOf(one).certFile}.ca` });
   expect(await table(async (one) => isAnswered((await alone(one)).port, client(one, "TLSv1.2")))).toEqual(expected);
 });
