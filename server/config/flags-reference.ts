@@ -9,7 +9,7 @@ const INTRODUCTION = `# Flags of the server
 
 <!-- Generated from server/config by \`npm run generate\`. -->
 
-The server takes etcd 3.6's flags. \`-x\`, \`--x\`, \`--x=value\` and \`--x value\` are all one; a flag that is true or
+The server takes etcd 3.7's flags, and as 3.6 the removed ones, too. \`-x\`, \`--x\`, \`--x=value\` and \`--x value\` are all one; a flag that is true or
 false takes its value only after \`=\`; the later of two wins. Durations are written \`100ms\`, \`1m30s\`, \`2h\`.
 
 Every flag can also be set in the environment, but not in both places at once. With \`--config-file\` (or
