@@ -55,6 +55,7 @@ export class HeldHandshake {
     const { onerror } = handle;
     // OpenSSL's own check of the chain, whose verdict nobody asks, leaves its errors behind, and Node would fail the next read with them.
     // A handshake that has failed says so in the name of the SSL library.
+    // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
     handle.onerror = (error) => {
       if (!this.#isHeld || error.library === undefined || error.message.includes("SSL routines"))
         onerror.call(handle, error);

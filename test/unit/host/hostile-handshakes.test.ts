@@ -176,9 +176,10 @@ test("records that come without end are read in many turns, all of them", async 
   await once(source, "end");
 });
 
+const named = (name: string): TlsConnect => caller({ cert: forge({ ...member, name }, root, [NAMES_LOOPBACK]) });
+
 test("of several common names the last one has to be allowed", async () => {
   const { port } = await listenTls({ ...memberFiles(), allowedCommonNames: ["peer"] });
-  const named = (name: string): TlsConnect => caller({ cert: forge({ ...member, name }, root, [NAMES_LOOPBACK]) });
   expect(await askTls(port, named("other,peer"))).toBe("member");
   await expect(askTls(port, named("peer,other"))).rejects.toThrow();
 });
