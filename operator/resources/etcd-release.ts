@@ -9,11 +9,11 @@ const FLAG_3_7 = "--compatibility=3.7";
 
 /** Nothing for 3.6: pods from before there was a choice stay as they are. */
 export function releaseArguments(release: EtcdRelease): readonly string[] {
-  return release === "3.7" ? [FLAG_3_7] : [];
+  return release === "v3.7" ? [FLAG_3_7] : [];
 }
 
 export function releaseOf(pod: Commanded): EtcdRelease {
-  return commandWords(pod).includes(FLAG_3_7) ? "3.7" : "3.6";
+  return commandWords(pod).includes(FLAG_3_7) ? "v3.7" : "v3.6";
 }
 
 /**
@@ -23,5 +23,5 @@ export function releaseOf(pod: Commanded): EtcdRelease {
 export function wantedRelease(cluster: EtcdCluster, template: Commanded | undefined): EtcdRelease {
   const told = cluster.spec.server.compatibility ?? (template && releaseOf(template));
   if (told !== undefined) return told;
-  return !wasFounded(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "3.7" : "3.6";
+  return !wasFounded(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "v3.7" : "v3.6";
 }

@@ -97,7 +97,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
 function memberCommand(
   cluster: EtcdCluster,
   { permitPublicKey }: Platform,
-  { quota, tlsMode = "Disabled", release = "3.6" }: SettledParts,
+  { quota, tlsMode = "Disabled", release = "v3.6" }: SettledParts,
 ): readonly string[] {
   const { metadata, spec } = cluster;
   return [

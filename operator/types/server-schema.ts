@@ -47,7 +47,7 @@ export const SERVER = {
       type: "string",
       description:
         "The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.",
-      enum: ["3.6", "3.7"],
+      enum: ["v3.6", "v3.7"],
     },
     quotaBackendBytes: {
       ...QUANTITY,
@@ -91,7 +91,7 @@ export const SERVER = {
 } as const satisfies Schema;
 
 const asks36 = (object: string): string =>
-  `(has(${object}.spec.server.compatibility) && ${object}.spec.server.compatibility == '3.6')`;
+  `(has(${object}.spec.server.compatibility) && ${object}.spec.server.compatibility == 'v3.6')`;
 
 /** A member of 3.6 does not start on data of 3.7. Only a change is refused, so the status can always be written. */
 export const DOWNGRADE_COMES_FIRST = {

@@ -54,7 +54,7 @@ export const CHANGED: readonly ChangedRow[] = [
   row(
     "etcd 3.6 on data of 3.7",
     cluster({}, "raised"),
-    { spec: { server: { compatibility: "3.6" } } },
+    { spec: { server: { compatibility: "v3.6" } } },
     "etcdctl downgrade enable 3.6",
     { storageVersion: "3.7.0" },
   ),

@@ -7,25 +7,25 @@ export const changeRelease: Scenario = {
   id: "release",
   title: "from etcd 3.6 to 3.7 and back",
   run: async (test) => {
-    const cluster = await test.createCluster("x", { replicas: 3, server: { compatibility: "3.6" } });
+    const cluster = await test.createCluster("x", { replicas: 3, server: { compatibility: "v3.6" } });
     const stores = (version: string): Promise<unknown> =>
       cluster.until(`the data are of ${version}`, ({ status }) => status?.storageVersion === version);
     const rollTo = async (compatibility: string): Promise<void> => {
       const uids = (await cluster.pods()).map(({ metadata }) => metadata.uid);
       await cluster.patch({ server: { compatibility } });
       const time = await cluster.recovered(3, uids);
-      await stores(`${compatibility}.0`);
+      await stores(`${compatibility.slice(1)}.0`);
       const { etcdVersion = "" } = await cluster.status();
-      test.check(etcdVersion.startsWith(compatibility), `all members say ${etcdVersion} after ${time}`);
+      test.check(etcdVersion.startsWith(compatibility.slice(1)), `all members say ${etcdVersion} after ${time}`);
     };
     await cluster.settled(3);
     await stores("3.6.0");
-    await rollTo("3.7");
-    const refusal = await cluster.patch({ server: { compatibility: "3.6" } }).then(() => "", String);
+    await rollTo("v3.7");
+    const refusal = await cluster.patch({ server: { compatibility: "v3.6" } }).then(() => "", String);
     test.check(refusal.includes("etcdctl downgrade enable 3.6"), "3.6 is refused until the data are downgraded");
     const { client } = must((await cluster.serving())[0], "a member serves");
     await client.maintenance.downgrade({ action: Action.ENABLE, version: "3.6" });
     await stores("3.6.0");
-    await rollTo("3.6");
+    await rollTo("v3.6");
   },
 };

@@ -134,8 +134,8 @@ spec:
                       type: string
                       description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
                       enum:
-                        - "3.6"
-                        - "3.7"
+                        - v3.6
+                        - v3.7
                     quotaBackendBytes:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
@@ -1149,7 +1149,7 @@ spec:
             - rule: self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))
               message: "storage.size must not be less than the volumes have, because they cannot shrink: write status.volumeSize or more, or restore a backup into a smaller cluster"
               fieldPath: .spec.storage.size
-            - rule: "!(has(self.spec.server.compatibility) && self.spec.server.compatibility == '3.6') || (has(oldSelf.spec.server.compatibility) && oldSelf.spec.server.compatibility == '3.6') || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'"
+            - rule: "!(has(self.spec.server.compatibility) && self.spec.server.compatibility == 'v3.6') || (has(oldSelf.spec.server.compatibility) && oldSelf.spec.server.compatibility == 'v3.6') || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'"
               message: "the data are of 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0"
               fieldPath: .spec.server.compatibility
       subresources:

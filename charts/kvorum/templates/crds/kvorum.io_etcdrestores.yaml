@@ -229,8 +229,8 @@ spec:
                           type: string
                           description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
                           enum:
-                            - "3.6"
-                            - "3.7"
+                            - v3.6
+                            - v3.7
                         quotaBackendBytes:
                           x-kubernetes-int-or-string: true
                           maxLength: 32

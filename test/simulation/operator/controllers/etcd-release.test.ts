@@ -31,15 +31,15 @@ async function losesItsStatefulSet(): Promise<void> {
 test("a new cluster stands in for etcd 3.7, whatever becomes of its StatefulSet", async () => {
   await healthyCluster(simulation, SPEC);
   await losesItsStatefulSet();
-  expect([...seen]).toEqual(["3.7"]);
+  expect([...seen]).toEqual(["v3.7"]);
 });
 
 test("a cluster of 3.6 rises only when its spec says so, and does not fall when that is taken out", async () => {
-  await healthyCluster(simulation, { ...SPEC, server: { compatibility: "3.6" } });
+  await healthyCluster(simulation, { ...SPEC, server: { compatibility: "v3.6" } });
   await lives({ server: { compatibility: null } });
   await losesItsStatefulSet();
-  expect([...seen]).toEqual(["3.6"]);
-  await lives({ server: { compatibility: "3.7" } });
+  expect([...seen]).toEqual(["v3.6"]);
+  await lives({ server: { compatibility: "v3.7" } });
   await lives({ server: { compatibility: null } });
   expect(simulation.cluster().status?.etcdVersion).toBe("3.7.0");
 });

@@ -272,7 +272,7 @@ function statusOf({ raft, id, release }: AskedMember): object {
     leader: raft.isServing ? (idOfHex(raft.leader ?? "") ?? 0n) : 0n,
     isLearner: raft.find(id)?.isLearner ?? false,
     errors: [],
-    version: `${release}.0`,
+    version: `${release.slice(1)}.0`,
     dbSize: 4096n,
     dbSizeInUse: 4096n,
     raftTerm: BigInt(raft.term),

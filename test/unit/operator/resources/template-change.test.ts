@@ -26,7 +26,7 @@ test("a larger volume is no reason for another template, whether or not it is th
     expect(change).toEqual({
       by: "None",
       last: "Spec",
-      settled: { quota: { keptBytes: GiB }, account: "x-kvorum", release: "3.6" },
+      settled: { quota: { keptBytes: GiB }, account: "x-kvorum", release: "v3.6" },
     });
   }
 });
@@ -36,7 +36,7 @@ test("the quota follows the disk, not the wish, when there is another reason", (
   expect(templateChange(changed(spec), PLATFORM, existing, { diskBytes: disk(2) })).toEqual({
     by: "Spec",
     last: "Spec",
-    settled: { quota: { diskBytes: 2 * GiB }, account: "x-kvorum", release: "3.6" },
+    settled: { quota: { diskBytes: 2 * GiB }, account: "x-kvorum", release: "v3.6" },
   });
   expect(templateChange(changed(LARGE), OTHER, existing, { diskBytes: disk(8) })).toMatchObject({
     by: "Operator",

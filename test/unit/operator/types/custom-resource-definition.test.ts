@@ -50,11 +50,11 @@ describe("every field", () => {
     expect(pathsOf(maps.filter(({ schema }) => schema.maxProperties === undefined))).toEqual([]);
   });
 
-  test("is in camelCase, its choices in CamelCase", () => {
+  test("is in camelCase, its choices in CamelCase unless they are versions", () => {
     const names = FIELDS.map(({ path }) => path.split(".").at(-1) ?? "").map((name) => name.replace(/[[\]{}]/g, ""));
     expect(names.filter((name) => !/^[a-z][a-zA-Z0-9]*$/.test(name))).toEqual([]);
     const choices = FIELDS.flatMap(({ schema }) => schema.enum ?? []);
-    expect(choices.filter((choice) => !/^[A-Z][A-Za-z]*$/.test(choice))).toEqual([]);
+    expect(choices.filter((choice) => !/^([A-Z][A-Za-z]*|v\d+\.\d+)$/.test(choice))).toEqual([]);
   });
 
   test("that is a list says how lists are merged", () => {
