@@ -42,8 +42,10 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
       // Whoever offers HTTP/2 instead is answered in HTTP/1.1, as Go does.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
-    oneAtATime(handler),
+    oneAtATime(withHalfClose(handler)),
   );
+  // Else Node ends a connection with its input, whatever the socket allows.
+  Object.assign(http1, { httpAllowHalfOpen: true });
   http1.maxHeadersCount = 0;
   watchDeadlines(http1);
   // Without a listener Node's parser reads past the stream, and so past its pace.
@@ -59,6 +61,21 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
     keepaliveTimeoutMs: Infinity,
   });
   return { handler, http1, http2 };
+}
+
+/**
+ * A GET is answered after its client has closed the sending side, as `nc` does in a probe. For any other request that is a hang-up,
+ * as in etcd: the call is cancelled.
+ */
+function withHalfClose(handler: RequestListener): RequestListener {
+  return (request, response) => {
+    const { socket } = request;
+    if (request.method === "GET") {
+      socket.allowHalfOpen = true;
+      response.prependOnceListener("close", () => (socket.allowHalfOpen = false));
+    } else if (socket.readableEnded) return void socket.destroy();
+    handler(request, response);
+  };
 }
 
 /** Input counts from when it is read until its request has been answered. */

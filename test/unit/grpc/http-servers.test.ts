@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
-import { connect, type AddressInfo } from "node:net";
+import { connect, createServer, type AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
@@ -27,4 +28,31 @@ test("pipelined requests count against their connection until each of them is an
     asked.pop()?.end();
     await expect.poll(() => Math.floor(accounts.memory.totals.heldBytes / HEADER_BYTES)).toBe(left);
   }
+});
+
+/** Sends requests and closes the sending side. Each is answered, once the server has seen that, with its method. */
+async function halfClosed(...methods: readonly string[]): Promise<readonly string[]> {
+  const { http1 } = httpServers(strictGuard, async ({ socket, method }, response) => {
+    if (!socket.readableEnded) await once(socket, "end");
+    await new Promise(setImmediate);
+    response.end(`<${String(method)}>`);
+  });
+  const port = createServer((socket) => http1.emit("connection", socket));
+  await once(port.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void port.close());
+  const client = connect((port.address() as AddressInfo).port, "127.0.0.1");
+  client.end(methods.map((method) => `${method} / HTTP/1.1\r\nHost: a\r\n\r\n`).join(""));
+  return (await text(client)).match(/<\w+>/g) ?? [];
+}
+
+test.each([
+  [["GET"], ["<GET>"]],
+  [
+    ["GET", "GET"],
+    ["<GET>", "<GET>"],
+  ],
+  [["POST"], []],
+  [["GET", "POST"], ["<GET>"]],
+])("of %j before a half-close, %j are answered", async (methods, answers) => {
+  expect(await halfClosed(...methods)).toEqual(answers);
 });
