@@ -6,15 +6,19 @@ import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
 import { HandshakeRow } from "./handshake-row.ts";
 import type { ListenTarget } from "./listen-target.ts";
+import { TLS_BYTES, type SocketAccounts } from "./socket-accounts.ts";
+import { socketBeneath } from "./socket-beneath.ts";
 
 const HTTP2_BEGINNING = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
+/** A byte of an unfinished handshake is in memory so many times, as measured: in our buffers and in OpenSSL's. */
+const HANDSHAKE_COPIES = 4;
 
 /** The listening side of TLS. */
 export interface ListenerTls {
-  /** Begins a handshake whose later steps wait for `turn`. The result emits "secure" when it is done. */
-  accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket;
+  /** Begins a handshake whose later input, of so many bytes, waits for `turn`. The result emits "secure" when it is done. */
+  accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket;
   /** Why whoever has shown its certificate is refused after all; undefined: welcome. */
   readonly refusalOf: (socket: TLSSocket) => Promise<string | undefined>;
 }
@@ -25,6 +29,8 @@ export interface Protocols {
   readonly guard: ClientGuard;
   /** Without it there is no limit. */
   readonly share?: ConnectionShare | undefined;
+  /** Count what a connection holds until it is handed over. Without them there is no limit. */
+  readonly accounts?: SocketAccounts | undefined;
   readonly http1: (socket: Socket) => void;
   readonly http2: (socket: Socket) => void;
   /** A connection that ended or failed before it was handed over. */
@@ -56,9 +62,10 @@ export class SharedListener {
       return true;
     };
     this.#server = createServer({ noDelay: true, pauseOnConnect: handOver !== undefined }, (socket) => {
-      if (handOver) handOver(socket, admit);
-      else if (!admit(socket)) socket.destroy();
-      else if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
+      if (handOver) return handOver(socket, admit);
+      if (!admit(socket)) return void socket.destroy();
+      protocols.accounts?.countOpen(socket);
+      if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
       else guardSocket(protocols.guard, socket, () => this.#secure(socket, protocols, tls, alsoPlain));
     });
   }
@@ -102,8 +109,16 @@ export class SharedListener {
     if (first === undefined) return void plain.destroy();
     if (alsoPlain && first[0] !== TLS_HANDSHAKE) return this.#serve(plain, protocols, tls);
     const remote = remoteOf(plain);
-    await this.#handshakes.turn(plain);
-    const socket = tls.accept(plain, ["h2", "http/1.1"], () => this.#handshakes.turn(plain));
+    const account = protocols.accounts?.of(plain);
+    const turn = (bytes: number): Promise<void> => {
+      account?.add(HANDSHAKE_COPIES * bytes, 0);
+      return this.#handshakes.turn(plain);
+    };
+    await turn(first.length);
+    // Node has gone on reading meanwhile.
+    account?.add(TLS_BYTES + HANDSHAKE_COPIES * (plain.readableLength - first.length), 0);
+    if (plain.destroyed) return;
+    const socket = tls.accept(plain, ["h2", "http/1.1"], turn);
     this.#track(socket);
     const onClose = (): void => onError(new Error(HUNG_UP));
     const onError = (error: NodeJS.ErrnoException): void => {
@@ -135,6 +150,7 @@ export class SharedListener {
       socket.destroy();
       return;
     }
+    protocols.accounts?.release(socketBeneath(socket));
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }
 

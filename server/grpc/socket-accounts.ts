@@ -2,8 +2,13 @@ import type { Socket } from "node:net";
 import { CallAccount } from "../rpc/call-account.ts";
 import { ClientMemory, LOOK_MS } from "../rpc/client-memory.ts";
 import type { ConnectionAccount } from "../rpc/connection-account.ts";
+import { isSecure } from "../rpc/tls-peer.ts";
 import { every, type RunningTimer } from "../timers/after.ts";
 import { socketBeneath } from "./socket-beneath.ts";
+
+/** What an idle connection takes, as measured, and what TLS adds to that. */
+export const SOCKET_BYTES = 8 * 1024;
+export const TLS_BYTES = 56 * 1024;
 
 /** Gives each client's socket its account in a member's memory for clients, for as long as it is open. */
 export class SocketAccounts {
@@ -20,6 +25,17 @@ export class SocketAccounts {
 
   of(socket: Socket): ConnectionAccount {
     return this.#accounts.get(socket) ?? this.#open(socket);
+  }
+
+  /** Counts what a connection takes by being open. */
+  countOpen(socket: Socket): void {
+    this.of(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
+  }
+
+  /** Gives back all that is counted for a socket. */
+  release(socket: Socket): void {
+    const account = this.#accounts.get(socket);
+    if (account) this.#close(socket, account);
   }
 
   openCall(socket: Socket): CallAccount {

@@ -21,8 +21,8 @@ interface TlsHandle {
 export interface HandshakeHold {
   /** Input that has been read already, and has had its turn. */
   readonly first?: Buffer | undefined;
-  /** Resolves when more input may be worked on. */
-  readonly turn?: (() => Promise<void>) | undefined;
+  /** Resolves when so many more bytes of input may be worked on. */
+  readonly turn?: ((bytes: number) => Promise<void>) | undefined;
   /** Gives OpenSSL what it may see of the input. Throws to end the connection. */
   readonly screen: (input: Buffer, pass: (bytes: Buffer) => void) => void;
 }
@@ -78,7 +78,7 @@ export class HeldHandshake {
       // Node finds the end of the input, too.
       else if (input.length === 0) this.#release();
       else {
-        await (turn ? turn() : new Promise(setImmediate));
+        await (turn ? turn(input.length) : new Promise(setImmediate));
         screen(input, pass);
       }
     }

@@ -1,12 +1,11 @@
 import { X509Certificate } from "node:crypto";
-import { createSecureContext, type SecureContext } from "node:tls";
-import type { TlsMaterial } from "./tls-material.ts";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 
 /**
  * OpenSSL completes our own chain from the authorities. If some have signed each other it gets none: it would go round a hundred
  * times, and no member takes such a chain.
  */
-export function secureContextOf(material: TlsMaterial): SecureContext {
+export function secureContextOf(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
   const authorities = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];
   return createSecureContext({ ...material, honorCipherOrder: true, ...(isCircular(authorities) && { ca: [] }) });
 }

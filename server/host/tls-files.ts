@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
+import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { CLIENT, SERVER } from "./certificate-chain.ts";
 import { CertificateJudge } from "./certificate-judge.ts";
@@ -8,7 +8,6 @@ import { callerCheck, nameRefusal, type CertificateRules } from "./certificate-r
 import { guardRecords } from "./guard-records.ts";
 import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
-import { secureContextOf } from "./secure-context.ts";
 import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
 /** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
@@ -31,7 +30,6 @@ export class ServerTls {
   readonly #asksForCertificates: boolean;
   readonly #judge: CertificateJudge;
   readonly #callerRefusal: ReturnType<typeof callerCheck>;
-  #context: SecureContext | undefined;
 
   /** Throws a TlsFileError. */
   constructor(files: TlsFiles, logger: Logger) {
@@ -46,13 +44,11 @@ export class ServerTls {
    * Begins the handshake of a connection; each later step of it waits for `turn`. The result emits "secure" when that is done, and
    * has to pass `refusalOf` then.
    */
-  accept(plain: Socket, protocols: readonly string[], turn: () => Promise<void>): TLSSocket {
-    if (this.#material.refresh()) this.#context = undefined;
-    this.#context ??= secureContextOf(this.#material.current);
+  accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket {
     const first = bufferedInput(plain);
     const socket = new TLSSocket(plain, {
       isServer: true,
-      secureContext: this.#context,
+      secureContext: this.#material.freshContext(),
       ALPNProtocols: [...protocols],
       requestCert: this.#asksForCertificates,
       // OpenSSL has other rules than the judge.
@@ -98,10 +94,8 @@ export function clientTls(
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
   const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);
   const judge = isVerified ? new CertificateJudge(material, SERVER) : undefined;
-  let secureContext: SecureContext | undefined;
   return (options) => {
-    if (material.refresh()) secureContext = undefined;
-    secureContext ??= secureContextOf(material.current);
+    const secureContext = material.freshContext();
     // A session that is taken up again shows no certificates.
     const socket = connect({ ...options, secureContext, session: undefined, rejectUnauthorized: false });
     // Not before: Node takes a new handle for each address that it tries.

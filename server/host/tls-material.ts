@@ -1,9 +1,10 @@
 import { ExplainedError } from "../base/explained-error.ts";
 import { constants, createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { createSecureContext, getCiphers, type SecureContextOptions } from "node:tls";
+import { createSecureContext, getCiphers, type SecureContext, type SecureContextOptions } from "node:tls";
 import type { Logger } from "../ports/logger.ts";
 import { pemCertificates } from "./pem-certificates.ts";
+import { secureContextOf } from "./secure-context.ts";
 
 /** The lowest version of TLS that is spoken, as by etcd. */
 const MIN_VERSION = "TLSv1.2";
@@ -78,6 +79,7 @@ export class FreshMaterial {
   readonly #logger: Logger;
   #stamp: string;
   #current: TlsMaterial;
+  #context: SecureContext | undefined;
 
   constructor(files: MaterialFiles, logger: Logger) {
     this.#files = files;
@@ -91,18 +93,22 @@ export class FreshMaterial {
     return this.#current;
   }
 
-  /** Looks whether the files have changed; true: there is new content. */
-  refresh(): boolean {
+  /** For a connection that begins now: the files are read again if they have changed. */
+  freshContext(): SecureContext {
+    this.#refresh();
+    return (this.#context ??= secureContextOf(this.#current));
+  }
+
+  #refresh(): void {
     const stamp = stampOf(this.#files);
-    if (stamp === this.#stamp) return false;
+    if (stamp === this.#stamp) return;
     this.#stamp = stamp;
     try {
       this.#current = readMaterial(this.#files);
+      this.#context = undefined;
     } catch (error) {
       this.#logger.warn("failed to read certificate files again", { error: (error as Error).message });
-      return false;
     }
-    return true;
   }
 }
 

@@ -200,16 +200,21 @@ export class ClientPort {
   async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: Served): Promise<void> {
     const url = must(urls[0], "there is a URL to bind");
     const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
+    const count = (socket: Socket): void => {
+      this.accounts.countOpen(socket);
+      if (security === "both") this.#countIfPlain(socket);
+    };
     const protocols: Protocols = {
       guard: this.#guard,
       share: this.#share,
+      accounts: this.accounts,
       http1: (socket) => {
-        if (security === "both") this.#countIfPlain(socket);
+        count(socket);
         if (http === "none") socket.destroy();
         else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http1"));
       },
       http2: (socket: Socket) => {
-        if (security === "both") this.#countIfPlain(socket);
+        count(socket);
         if (grpc) this.#whenStarted("all", () => this.#serveGrpc(socket));
         else if (http === "none") socket.destroy();
         else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http2"));

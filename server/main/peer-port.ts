@@ -9,9 +9,11 @@ import { ConnectionShare } from "../grpc/connection-share.ts";
 import { guardRequests, type HttpAnswer } from "../grpc/guarded-requests.ts";
 import { watchDeadlines } from "../grpc/http-servers.ts";
 import { SharedListener, type ListenerTls } from "../grpc/shared-listener.ts";
+import { SocketAccounts } from "../grpc/socket-accounts.ts";
 import { openFilesMax } from "../host/open-files-max.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
+import { ClientMemory } from "../rpc/client-memory.ts";
 import { sendError } from "../transport/http-exchange.ts";
 import { senderUrls } from "../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../transport/peer-http.ts";
@@ -21,6 +23,8 @@ import { bindUrl, byAddress } from "./bind-url.ts";
 const MEMBERS_PATH = "/members";
 /** More URLs than the members of a cluster have. */
 const MAX_CALLERS = 32;
+/** For connections that have not said who they are: some 400 ordinary handshakes. */
+const MAX_STRANGERS_BYTES = 32 * 1024 * 1024;
 
 /**
  * The peer URLs: bound early like the client's, served once the member knows who it is. Until then requests wait, but for
@@ -31,6 +35,7 @@ export class PeerPort {
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
   readonly #share: ConnectionShare;
+  readonly #strangers = new SocketAccounts(new ClientMemory({ roomBytes: Infinity, maxBytes: MAX_STRANGERS_BYTES }));
   readonly #listeners: SharedListener[] = [];
   readonly #server = createServer(PEER_SERVER_OPTIONS);
   readonly #early: Parameters<RequestListener>[] = [];
@@ -57,6 +62,7 @@ export class PeerPort {
         {
           guard: this.#guard,
           share: this.#share,
+          accounts: this.#strangers,
           http1: (socket) => this.#server.emit("connection", socket),
           // Peers speak HTTP/1.1 only.
           http2: (socket) => socket.destroy(),

@@ -9,10 +9,8 @@ import { Cluster } from "../../support/cluster.ts";
 import { GreedyHost, rawCall } from "../../support/greedy-host.ts";
 import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
 import { serverBinary } from "../../support/server-binary.ts";
-import { CAN_WAIT, CANNOT_WAIT, KEY, MEGABYTE, putLarge, WATCH } from "./greedy-clients.ts";
+import { CAN_WAIT, CANNOT_WAIT, KEY, MEGABYTE, putLarge, SMALL_MACHINE, WATCH } from "./greedy-clients.ts";
 
-/** The member believes that it runs in a container of 256 MiB: its limits are reached sooner. */
-const SMALL_MACHINE = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";
 /** What clients may hold there, and the garbage of a heap that knows of no such limit. */
 const MAX_GROWTH_MEGABYTES = 500;
 /** How long a busy member is watched, in its own CPU time: a loaded machine sees as much as an idle one. */

@@ -118,3 +118,6 @@ async function addLargeRole(client: EtcdClient): Promise<void> {
       60_000,
     );
 }
+
+/** The member believes that it runs in a container of 256 MiB: its limits are reached sooner. */
+export const SMALL_MACHINE = "NODE_OPTIONS=--import=data:text/javascript,process.constrainedMemory=()=>2**28";
