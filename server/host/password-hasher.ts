@@ -1,6 +1,7 @@
+import { hash as digest } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
-import { assert, must } from "../base/assert.ts";
+import { assert } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { PasswordHasher } from "../ports/password-hasher.ts";
 import { after } from "../timers/after.ts";
@@ -70,9 +71,9 @@ export class WorkerPasswordHasher implements PasswordHasher {
   }
 
   async matches(password: string, hash: string, isWanted: () => boolean): Promise<boolean> {
-    return (
-      (await this.#run({ kind: "compare", password, hash }, `compare ${hash} ${password}`, isWanted)).isSame ?? false
-    );
+    // A stranger's password may have a megabyte, and V8 does not hash such strings.
+    const name = `compare ${digest("sha256", `${hash} ${password}`)}`;
+    return (await this.#run({ kind: "compare", password, hash }, name, isWanted)).isSame ?? false;
   }
 
   /** Ends the threads; who still waits is told so. */
@@ -132,7 +133,9 @@ export class WorkerPasswordHasher implements PasswordHasher {
     const worker = new Worker(WORKER_FILE);
     worker.unref();
     worker.on("message", (result: HashingResult) => {
-      const done = must(this.#running.get(worker), "a worker answers what it was asked");
+      const done = this.#running.get(worker);
+      // Its answer was under way when it was ended.
+      if (!done) return;
       this.#running.delete(worker);
       this.#idle.push(worker);
       this.#dropUnwanted(done);

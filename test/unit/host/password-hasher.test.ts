@@ -91,3 +91,16 @@ test("hashes that take days keep nobody out once their askers have gone", async 
   expect(ends.map(({ status }) => status)).toEqual(given.map(() => "rejected"));
   expect(await login).toBe(true);
 });
+
+test("an answer that crosses the end of its thread is passed over", async () => {
+  const hasher = hasherOf(4);
+  const hash = await hasher.hash("password");
+  await new Promise(setImmediate);
+  let isWaiting = true;
+  const givenUp = hasher.matches("password", hash, () => isWaiting);
+  isWaiting = false;
+  // The thread answers while this one stands still, and timers come before messages.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+  await expect(givenUp).rejects.toMatchObject({ fault: "canceled" });
+  expect(await hasher.matches("password", hash, wanted)).toBe(true);
+});
