@@ -1,4 +1,6 @@
 import type { CallMemory } from "../base/call-memory.ts";
+import { IdMap } from "../base/id-map.ts";
+import { keyUnits, Pace } from "../base/pace.ts";
 import type { Node } from "../node/node.ts";
 import type { Timer } from "../ports/clock.ts";
 import {
@@ -33,9 +35,9 @@ interface StreamWatch {
 export class WatchStream {
   readonly #node: Node;
   readonly #tallies: Node["tallies"]["watches"];
-  readonly #watches = new Map<bigint, StreamWatch>();
+  #watches = new IdMap<StreamWatch>();
   /** Ids of watchers that compaction has ended: as in etcd they are taken until the client cancels them, too. */
-  readonly #compacted = new Set<bigint>();
+  readonly #compacted = new IdMap<true>();
   /** Those that may not have seen everything. Clients ask for progress often, and a stream may have ten thousands of watchers. */
   readonly #unsynced = new Set<StreamWatch>();
   readonly #progressTimer: Timer;
@@ -141,9 +143,19 @@ export class WatchStream {
     this.#isClosed = true;
     this.#tallies.streams--;
     this.#progressTimer.cancel();
-    for (const watch of this.#watches.values()) watch.handle?.remove();
-    this.#watches.clear();
     this.#queue.close();
+    this.#removeAll(this.#watches.values());
+    this.#watches = new IdMap();
+  }
+
+  /** A client may leave hundreds of thousands behind. Until it is their turn they are told of events that go nowhere. */
+  #removeAll(watches: Iterator<StreamWatch>): void {
+    const pace = new Pace();
+    for (let next = watches.next(); !next.done; next = watches.next()) {
+      next.value.handle?.remove();
+      if (pace.isDue(keyUnits(next.value.bytes - WATCHER_BYTES)))
+        return this.#node.clock.nextTurn(() => this.#removeAll(watches));
+    }
   }
 
   #refusalOf(
@@ -186,7 +198,7 @@ export class WatchStream {
       },
       onCompacted: (compactRevision) => {
         this.#forget(watch);
-        this.#compacted.add(voice.id);
+        this.#compacted.set(voice.id, true);
         queue.push({ watchId: voice.id, canceled: true, compactRevision: BigInt(compactRevision) }, 0);
       },
       isReady() {

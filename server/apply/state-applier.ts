@@ -2,7 +2,7 @@ import { unreachable } from "../base/assert.ts";
 import { compareByteStrings } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { LeaseId } from "../base/ids.ts";
-import { Pace } from "../base/pace.ts";
+import { keyUnits, Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { sortInSlices } from "../base/sort-in-slices.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../proto/gen/rpc_pb.js";
@@ -171,7 +171,7 @@ function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slice
   const pace = new Pace();
   for (const key of yield* sortInSlices(lessor.namesOf(id), compareByteStrings)) {
     yield* txn.deleteRange({ from: key, to: `${key}\0`, isSingle: true }, pace);
-    if (pace.isDue()) yield;
+    if (pace.isDue(keyUnits(key.length))) yield;
   }
   const header = revisionHeader(txn.currentRevision);
   return {

@@ -1,4 +1,5 @@
 import { DomainError } from "../base/domain-error.ts";
+import { LargeMap } from "../base/large-map.ts";
 import { Permission_Type as PermissionType, type Permission } from "../proto/gen/auth_pb.js";
 import type { AuthRecords } from "./auth-records.ts";
 import type { Caller } from "./caller.ts";
@@ -16,7 +17,7 @@ interface UserRanges {
 export class AccessRights {
   readonly #records: AuthRecords;
   /** Of users that have asked since the last change. */
-  readonly #ranges = new Map<string, UserRanges>();
+  #ranges = new LargeMap<UserRanges>();
 
   constructor(records: AuthRecords) {
     this.#records = records;
@@ -24,7 +25,7 @@ export class AccessRights {
 
   /** Users or roles are different now. */
   forget(): void {
-    this.#ranges.clear();
+    this.#ranges = new LargeMap();
   }
 
   /** Faults: user-empty, auth-old-revision, permission-denied. */

@@ -3,6 +3,7 @@ import { AUTH } from "../backend/buckets.ts";
 import { readUint64, uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { equalBytes } from "../base/bytes.ts";
+import { LargeMap } from "../base/large-map.ts";
 import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_pb.js";
 import { sortNames, nameBytes, nameOf } from "./name-order.ts";
 
@@ -17,8 +18,8 @@ const OFF = Uint8Array.of(0);
  */
 export class AuthRecords {
   readonly #buffer: WriteBuffer;
-  readonly #users = new Map<string, User>();
-  readonly #roles = new Map<string, Role>();
+  readonly #users = new LargeMap<User>();
+  readonly #roles = new LargeMap<Role>();
   #isEnabled = false;
   #revision = 0;
 

@@ -1,7 +1,7 @@
 import { assert } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
-import type { ByteString } from "../base/byte-string.ts";
 import type { Index, Revision, Term } from "../base/ids.ts";
+import { LargeMap } from "../base/large-map.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { bucketKey, META } from "./buckets.ts";
 import type { AnyBucket } from "./buckets.ts";
@@ -26,7 +26,7 @@ export interface AppliedPosition {
 class Generation {
   readonly revisions = new RevisionRows();
   /** Rows of the other buckets, and deletions of records, by store key. */
-  readonly others = new Map<ByteString, Uint8Array | "deleted">();
+  readonly others = new LargeMap<Uint8Array | "deleted">();
   otherBytes = 0;
 
   get isEmpty(): boolean {

@@ -4,14 +4,14 @@
  */
 export type ByteString = string;
 
-const CHUNK = 4096;
+/** Up to this length JavaScript converts faster than a call into Node. */
+const MAX_SHORT_LENGTH = 128;
 
 /** The bytes as a byte string. */
 export function byteString(bytes: Uint8Array): ByteString {
-  if (bytes.length <= CHUNK) return fromCodes(bytes);
-  let text = "";
-  for (let i = 0; i < bytes.length; i += CHUNK) text += fromCodes(bytes.subarray(i, i + CHUNK));
-  return text;
+  return bytes.length <= MAX_SHORT_LENGTH
+    ? Reflect.apply(String.fromCharCode, undefined, bytes)
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
 /** Their order, for sorting. */
@@ -22,10 +22,7 @@ export function compareByteStrings(a: ByteString, b: ByteString): number {
 /** The bytes of a byte string, in a fresh array. */
 export function bytesOf(text: ByteString): Uint8Array {
   const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  if (text.length > MAX_SHORT_LENGTH) Buffer.from(bytes.buffer).write(text, "latin1");
+  else for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
-}
-
-function fromCodes(bytes: Uint8Array): ByteString {
-  return Reflect.apply(String.fromCharCode, undefined, bytes);
 }

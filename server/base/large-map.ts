@@ -1,13 +1,17 @@
 import { must } from "./assert.ts";
+import { OrderedTexts } from "./ordered-texts.ts";
 
 /** Entries of one part. V8 moves all of a map's when it grows, this many in some 10 ms, and takes no more than 2^24. */
 const PART_ENTRIES = 2 ** 18;
+/** V8 hashes a longer string by its length alone (`String::kMaxHashCalcLength`): all keys of one length would collide. */
+const MAX_HASHED_LENGTH = 16_383;
 
-/** A map that clients fill: of any size, and no entry that is added holds up the others for long. */
-export class LargeMap<K, V extends {}> {
+/** A map that clients fill: of any size, with keys of their choice, and no entry holds up the others for long. It has no order. */
+export class LargeMap<V extends {}> {
   readonly #partEntries: number;
   /** Most often there is one. */
-  readonly #parts: Map<K, V>[] = [new Map()];
+  readonly #parts: Map<string, V>[] = [new Map()];
+  #long: OrderedTexts<V> | undefined;
   #size = 0;
 
   constructor(partEntries = PART_ENTRIES) {
@@ -18,7 +22,8 @@ export class LargeMap<K, V extends {}> {
     return this.#size;
   }
 
-  get(key: K): V | undefined {
+  get(key: string): V | undefined {
+    if (key.length > MAX_HASHED_LENGTH) return this.#long?.get(key);
     for (const part of this.#parts) {
       const value = part.get(key);
       if (value !== undefined) return value;
@@ -26,11 +31,15 @@ export class LargeMap<K, V extends {}> {
     return undefined;
   }
 
-  has(key: K): boolean {
+  has(key: string): boolean {
     return this.get(key) !== undefined;
   }
 
-  set(key: K, value: V): void {
+  set(key: string, value: V): void {
+    if (key.length > MAX_HASHED_LENGTH) {
+      if ((this.#long ??= new OrderedTexts()).set(key, value)) this.#size++;
+      return;
+    }
     let part = this.#parts.find((each) => each.has(key));
     if (!part) {
       part = this.#parts.find(({ size }) => size < this.#partEntries);
@@ -41,7 +50,12 @@ export class LargeMap<K, V extends {}> {
   }
 
   /** Whether it was there. */
-  delete(key: K): boolean {
+  delete(key: string): boolean {
+    if (key.length > MAX_HASHED_LENGTH) {
+      if (!this.#long?.delete(key)) return false;
+      this.#size--;
+      return true;
+    }
     const at = this.#parts.findIndex((part) => part.delete(key));
     if (at < 0) return false;
     this.#size--;
@@ -49,15 +63,18 @@ export class LargeMap<K, V extends {}> {
     return true;
   }
 
-  *[Symbol.iterator](): Generator<readonly [K, V]> {
+  *[Symbol.iterator](): Generator<readonly [string, V]> {
     for (const part of this.#parts) yield* part;
+    if (this.#long) yield* this.#long.entries();
   }
 
-  *keys(): Generator<K> {
+  *keys(): Generator<string> {
     for (const part of this.#parts) yield* part.keys();
+    for (const [key] of this.#long?.entries() ?? []) yield key;
   }
 
   *values(): Generator<V> {
     for (const part of this.#parts) yield* part.values();
+    for (const [, value] of this.#long?.entries() ?? []) yield value;
   }
 }

@@ -13,3 +13,8 @@ export class Pace {
     return true;
   }
 }
+
+/** What it costs to handle a key of so many bytes. */
+export function keyUnits(length: number): number {
+  return 1 + (length >> 10);
+}

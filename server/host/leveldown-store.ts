@@ -27,8 +27,9 @@ const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const FILE_BYTES = 8 * 1024 * 1024;
 /** How far a scan reads ahead in one go through the pool. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
-/** Rows of a batch that LevelDB takes over in one turn of the event loop. */
-const SLICE_ROWS = 2000;
+/** What LevelDB takes over of a batch in one turn of the event loop: 2000 rows, or fewer large ones. */
+const SLICE_BYTES = 4 * 1024 * 1024;
+const LEAST_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
 /** Beyond every key: ours begin with a bucket's name in ASCII. */
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
@@ -150,14 +151,19 @@ class LeveldownStore implements Store {
 
   /** One atomic batch. LevelDB takes over its rows on the event loop: with many, others have their turn in between. */
   async #batch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    if (operations.length <= SLICE_ROWS) {
+    if (operations.reduce((bytes, operation) => bytes + costOf(operation), 0) <= SLICE_BYTES) {
       return settle("write", this.#folder, (done) => this.#database.batch(operations.map(asBatch), { sync }, done));
     }
     const batch = this.#database.batch();
-    for (const [at, { key, value }] of operations.entries()) {
+    let bytes = 0;
+    for (const operation of operations) {
+      const { key, value } = operation;
       if (value === undefined) batch.del(asBuffer(key));
       else batch.put(asBuffer(key), asBuffer(value));
-      if (at % SLICE_ROWS === SLICE_ROWS - 1) await nextTurn();
+      bytes += costOf(operation);
+      if (bytes < SLICE_BYTES) continue;
+      bytes = 0;
+      await nextTurn();
     }
     return settle("write", this.#folder, (done) => batch.write({ sync }, done));
   }
@@ -270,6 +276,10 @@ class LeveldownStore implements Store {
 async function sizeOf(file: string): Promise<number> {
   const stats = await fs.stat(file).catch(() => undefined);
   return stats?.size ?? 0;
+}
+
+function costOf({ key, value }: StoreOperation): number {
+  return Math.max(LEAST_ROW_BYTES, key.length + (value?.length ?? 0));
 }
 
 type BatchItem =

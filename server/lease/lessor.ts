@@ -5,6 +5,8 @@ import type { LeaseId } from "../base/ids.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { Slices } from "../base/slices.ts";
 import { sortInSlices } from "../base/sort-in-slices.ts";
+import { IdMap } from "../base/id-map.ts";
+import { keyUnits, Pace } from "../base/pace.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
@@ -19,8 +21,6 @@ export const MAX_TTL_SECONDS = 9_000_000_000;
 const RETRY_MS = 3000;
 /** How often the remaining time of a long lease is worth writing down. */
 const CHECKPOINT_MS = 5 * 60 * 1000;
-/** Keys that are handed out between two pauses. */
-const SLICE_KEYS = 5000;
 
 interface Lease {
   readonly id: LeaseId;
@@ -33,7 +33,7 @@ interface Lease {
   checkpointMs: number;
   isRevoked: boolean;
   /** Those that are attached. Undefined: there has been none. */
-  keys: LargeMap<ByteString, true> | undefined;
+  keys: LargeMap<true> | undefined;
   /** Since somebody asked first. */
   verdicts: KeyVerdicts | undefined;
 }
@@ -64,9 +64,9 @@ export interface LessorOptions {
  */
 export class Lessor {
   readonly #options: LessorOptions;
-  readonly #leases = new LargeMap<LeaseId, Lease>();
+  readonly #leases = new IdMap<Lease>();
   /** Also of keys whose lease does not exist: a restored snapshot may hold such. */
-  readonly #leaseByKey = new LargeMap<ByteString, LeaseId>();
+  readonly #leaseByKey = new LargeMap<LeaseId>();
   readonly #expiries = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.reportMs));
   readonly #checkpoints = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.checkpointMs));
   #isPrimary = false;
@@ -155,9 +155,10 @@ export class Lessor {
   /** Attached keys as bytes. In no order, as in etcd: sorting hundreds of thousands would hold up everybody. */
   *keysOf(id: LeaseId): Slices<readonly Uint8Array[]> {
     const keys: Uint8Array[] = [];
+    const pace = new Pace();
     for (const name of this.namesOf(id)) {
       keys.push(bytesOf(name));
-      if (keys.length % SLICE_KEYS === 0) yield;
+      if (pace.isDue(keyUnits(name.length))) yield;
     }
     return keys;
   }

@@ -2,6 +2,7 @@ import { byteString } from "../base/byte-string.ts";
 import { must } from "../base/assert.ts";
 import type { Revision } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
+import { LargeMap } from "../base/large-map.ts";
 import type { StoreRow } from "../backend/store.ts";
 import { Event_EventType as EventType, type Event } from "../proto/gen/kv_pb.js";
 import { deleteEvent } from "./events.ts";
@@ -81,7 +82,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
 }
 
 function sharesOf<Reader extends HistoryReader>(readers: readonly Reader[]): readonly Share<Reader>[] {
-  const shares = new Map<string, Share<Reader>>();
+  const shares = new LargeMap<Share<Reader>>();
   for (const reader of readers) {
     const { target } = reader;
     const { key, rangeEnd, noPut, noDelete } = target;

@@ -14,6 +14,8 @@ const MARKS = BLOCK_KEYS;
 const ROW_BYTES = 2 * BLOCK_KEYS;
 /** Bytes to spare that are always allowed: with long keys a block would otherwise take much more than it needs. */
 const LEAST_SPARE = 1024;
+/** Up to so many bytes a loop copies faster than a call. */
+const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -62,7 +64,7 @@ export class KeyBlock {
   }
 
   keyOf(slot: number): ByteString {
-    const key = new Uint8Array(this.#keyLength(slot));
+    const key = new Uint8Array(this.keyLength(slot));
     this.#copyKey(slot, 0, key, 0);
     return byteString(key);
   }
@@ -204,7 +206,7 @@ export class KeyBlock {
   #load(source: KeyBlock, slots: Uint8Array): void {
     const prefix = source.#prefixOf(slots);
     let used = 0;
-    for (const slot of slots) used += source.#keyLength(slot) - prefix.length;
+    for (const slot of slots) used += source.keyLength(slot) - prefix.length;
     const bytes = new Uint8Array(roomFor(slots.length, used));
     const { page, place } = this.#pages.take();
     let at = 0;
@@ -243,7 +245,7 @@ export class KeyBlock {
     const { words } = this.#page;
     // From the last slot on, since where a key starts is known from the end of the one before.
     for (let slot = count - 1, end = used; slot >= 0; slot--) {
-      const start = end - this.#keyLength(slot) + prefix.length;
+      const start = end - this.keyLength(slot) + prefix.length;
       this.#copyKey(slot, prefix.length, bytes, start);
       words[this.#place * 3 + slot] = end;
       end = start;
@@ -287,7 +289,7 @@ export class KeyBlock {
     return at === start ? this.#prefix : head(this.keyOf(first), this.#prefix.length + at - start);
   }
 
-  #keyLength(slot: number): number {
+  keyLength(slot: number): number {
     return this.#prefix.length + this.#end(slot) - this.#start(slot);
   }
 
@@ -297,9 +299,10 @@ export class KeyBlock {
     const prefix = this.#prefix;
     let to = at;
     for (let i = skip; i < prefix.length; i++) into[to++] = prefix.charCodeAt(i);
-    const end = this.#end(slot);
-    for (let i = this.#start(slot) + Math.max(0, skip - prefix.length); i < end; i++) into[to++] = bytes[i] as number;
-    return to;
+    const [start, end] = [this.#start(slot) + Math.max(0, skip - prefix.length), this.#end(slot)];
+    if (end - start > MAX_LOOPED_BYTES) into.set(bytes.subarray(start, end), to);
+    else for (let i = start; i < end; i++) into[to + i - start] = bytes[i] as number;
+    return to + Math.max(0, end - start);
   }
 
   #word(at: number): number {

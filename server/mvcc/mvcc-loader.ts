@@ -31,7 +31,7 @@ export class MvccLoader {
   readonly #index: TreeIndex;
   readonly #sizes: SizeAccounting;
   /** Of the keys that have a value and a lease. */
-  readonly leases = new LargeMap<ByteString, LeaseId>();
+  readonly leases = new LargeMap<LeaseId>();
   #lastRevision: Revision = 0;
   #rows = 0;
 

@@ -2,6 +2,7 @@ import { assert, must } from "../base/assert.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { insertAt, upperBound } from "../base/sorted-array.ts";
+import { keyUnits } from "../base/pace.ts";
 import { BLOCK_KEYS, ColumnPages } from "./column-page.ts";
 import { KeyBlock } from "./key-block.ts";
 import type { HistoryIndex } from "./key-history.ts";
@@ -69,7 +70,7 @@ export class TreeIndex implements HistoryIndex {
   }
 
   /**
-   * Visits at most `limit` keys, dead ones too; returns where to go on, undefined at the end of the range. The
+   * Visits at most `limit` keys, dead ones too, and fewer long ones; returns where to go on, undefined at the end of the range. The
    * visitor must neither change the index nor keep the handle, which is the same at every visit.
    */
   scan(range: KeyRange, limit: number, visit: (history: KeyIndex) => void): KeyRange | undefined {
@@ -80,8 +81,10 @@ export class TreeIndex implements HistoryIndex {
     while (block) {
       const end = range.to === undefined ? block.count : block.lowerBound(range.to);
       for (; position < end; position++) {
-        if (left-- === 0) return { from: block.keyAt(position), to: range.to, isSingle: false };
-        visit(history.moveTo(block, block.slotAt(position)));
+        if (left <= 0) return { from: block.keyAt(position), to: range.to, isSingle: false };
+        const slot = block.slotAt(position);
+        left -= keyUnits(block.keyLength(slot));
+        visit(history.moveTo(block, slot));
       }
       if (end < block.count) return undefined;
       block = block.next;
@@ -102,8 +105,9 @@ export class TreeIndex implements HistoryIndex {
     while (block) {
       const { next, count }: KeyBlock = block;
       const emptied = new Set<number>();
-      for (; position < count && left > 0 && dropped.length < limit; position++, left--) {
+      for (; position < count && left > 0 && dropped.length < limit; position++) {
         const slot = block.slotAt(position);
+        left -= keyUnits(block.keyLength(slot));
         if (!history.moveTo(block, slot).compact(revision, dropped)) emptied.add(slot);
       }
       const rest = position < count ? block.keyAt(position) : undefined;

@@ -1,6 +1,7 @@
 import { must } from "../base/assert.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
+import { LargeMap } from "../base/large-map.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
@@ -9,7 +10,7 @@ import { TreeIndex } from "./tree-index.ts";
 /** The index as a transaction sees it that has worked out changes and not written them yet. */
 export class TxnIndex implements HistoryIndex {
   readonly #written: TreeIndex;
-  readonly #changed = new Map<ByteString, KeyVersion>();
+  readonly #changed = new LargeMap<KeyVersion>();
   /** The changed keys in order; made for the first scan, which few transactions need after a change. */
   #inOrder: TreeIndex | undefined;
 

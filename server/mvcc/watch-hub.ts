@@ -1,6 +1,7 @@
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { atOnce, type Slices } from "../base/slices.ts";
+import { LargeMap } from "../base/large-map.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import { eventOf, type KeyChange } from "./events.ts";
 import { IntervalTree } from "./interval-tree.ts";
@@ -31,7 +32,7 @@ type Group = Set<Watcher>;
  * unless its key is theirs.
  */
 export class WatchHub {
-  readonly #byKey = new Map<ByteString, Group>();
+  readonly #byKey = new LargeMap<Group>();
   readonly #byRange = new IntervalTree<Group>();
   #watcherCount = 0;
   #isNotifying = false;

@@ -4,7 +4,7 @@ import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
 import { KeyPrints } from "../base/key-prints.ts";
-import type { Pace } from "../base/pace.ts";
+import { keyUnits, type Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
@@ -38,7 +38,7 @@ interface Change extends KeyChange {
 
 const NO_VALUE = new Uint8Array();
 
-/** Changes written in one turn; more are written in slices of as many. */
+/** Changes written in one turn; more are written in slices of as many. Long keys count for several. */
 const SLICE_CHANGES = 1000;
 /** Keys of a range looked at between two pauses. */
 const SLICE_KEYS = 1000;
@@ -163,12 +163,13 @@ export class WriteTxn implements RangeView {
     const { index } = this;
     let rest: KeyRange | undefined = range;
     while (rest) {
-      let looked = 0;
+      let units = 0;
       rest = index.scan(rest, SLICE_KEYS, (history) => {
-        looked++;
-        if (history.isAlive) deleted.push(this.#delete(history.key, history.newest()));
+        const key = history.isAlive ? history.key : undefined;
+        units += keyUnits(key?.length ?? 0);
+        if (key !== undefined) deleted.push(this.#delete(key, history.newest()));
       });
-      if (pace.isDue(looked)) yield;
+      if (pace.isDue(units)) yield;
     }
     return deleted;
   }
@@ -187,16 +188,21 @@ export class WriteTxn implements RangeView {
    * the current one yet, and at last, in one turn, to where they would be seen.
    */
   write(): Slices<void> | undefined {
-    if (this.#changes.length > SLICE_CHANGES) return this.#writeInSlices();
+    if (this.#changes.reduce((units, { key }) => units + keyUnits(key.length), 0) > SLICE_CHANGES)
+      return this.#writeInSlices();
     for (const change of this.#changes) this.#toIndex(change);
     this.#finish();
     return undefined;
   }
 
   *#writeInSlices(): Slices<void> {
-    for (let at = 0; at < this.#changes.length; at++) {
-      this.#toIndex(must(this.#changes[at]));
-      if (at % SLICE_CHANGES === SLICE_CHANGES - 1) yield;
+    let units = 0;
+    for (const change of this.#changes) {
+      this.#toIndex(change);
+      units += keyUnits(change.key.length);
+      if (units < SLICE_CHANGES) continue;
+      units = 0;
+      yield;
     }
     this.#finish();
   }

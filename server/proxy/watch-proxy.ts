@@ -14,6 +14,7 @@ import type { Implementation, StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { byteString } from "../base/byte-string.ts";
 import { Fifo } from "../base/fifo.ts";
+import { IdMap } from "../base/id-map.ts";
 import { isToTheEnd } from "./key-namespace.ts";
 import type { LeaderWatch } from "./leader-watch.ts";
 import { originWith } from "./upstream.ts";
@@ -59,7 +60,7 @@ class ProxyWatchStream {
   readonly ended: Promise<void>;
   readonly #parts: WatchProxyParts;
   readonly #call: Call;
-  readonly #receivers = new Map<bigint, WatchReceiver>();
+  #receivers = new IdMap<WatchReceiver>();
   readonly #settle: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<WatchResponse>();
   #isSending = false;
@@ -102,7 +103,7 @@ class ProxyWatchStream {
   close(): void {
     this.#isClosed = true;
     for (const receiver of this.#receivers.values()) this.#parts.ranges.remove(receiver);
-    this.#receivers.clear();
+    this.#receivers = new IdMap();
     this.#queue.clear();
   }
 

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { byteString } from "../base/byte-string.ts";
 import { must } from "../base/assert.ts";
+import { LargeMap } from "../base/large-map.ts";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "../proto/gen/rpc_pb.js";
 import type { KeyInterval } from "./key-namespace.ts";
 import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
@@ -27,7 +28,7 @@ interface Place {
 /** All watches of all clients, by what they watch: as few watches of the cluster as give everybody their events. */
 export class WatchRanges {
   readonly #open: OpenWatch;
-  readonly #broadcasts = new Map<string, Set<WatchBroadcast>>();
+  readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
   readonly #places = new Map<WatchReceiver, Place>();
   #sharedEvents = 0;
 

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { equalBytes } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { Revision } from "../base/ids.ts";
+import { LargeMap } from "../base/large-map.ts";
 import type { DiskFile } from "../ports/disk.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { WireReader } from "../proto/wire.ts";
@@ -84,7 +85,7 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const reader = await BboltReader.open(file);
   const buckets = await reader.buckets();
   if (!buckets.includes("meta")) throw new SnapshotError("it has no bucket meta", file.path);
-  const keys = new Set<string>();
+  const keys = new LargeMap<true>();
   let [hash, revision, version] = [0, 0, ""];
   for (const bucket of buckets) {
     hash = crc32c(new TextEncoder().encode(bucket), hash);
@@ -99,12 +100,12 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
 }
 
 /** Adds or removes the user key of a row and returns the row's main revision. */
-function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: Set<string>): Revision {
+function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: LargeMap<true>): Revision {
   if (key.length < REVISION_KEY_BYTES) throw new SnapshotError("a key of bucket key is no revision", file.path);
   const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_LETTER;
   const name = Buffer.from(userKey(file, value)).toString("latin1");
   if (isTombstone) keys.delete(name);
-  else keys.add(name);
+  else keys.set(name, true);
   const view = new DataView(key.buffer, key.byteOffset, key.length);
   return Number(view.getBigUint64(0));
 }

@@ -52,3 +52,12 @@ test("each file that SECURITY.md names as proof is there", () => {
   expect(named.length).toBeGreaterThan(10);
   expect(named.filter((path) => !existsSync(path))).toEqual([]);
 });
+
+test("keys and ids that clients choose are in no plain Map or Set of a member: they could be made to collide", () => {
+  // One request holds too few long keys to matter, and a proxy is no member.
+  const exempt = /^server\/(?:proxy\/|client\/|api\/txn-overlaps)/;
+  const found = product.filter(
+    (path) => !exempt.test(path) && /new (?:Map|Set)<(?:ByteString|LeaseId)\b/.test(readFileSync(path, "utf8")),
+  );
+  expect(found).toEqual([]);
+});

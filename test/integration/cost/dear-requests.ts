@@ -92,11 +92,22 @@ export function dearRequests(): readonly DearRequest[] {
     call("a lease with 20,000 keys revoked", (client) =>
       client.call(Lease.method.leaseRevoke, { ID: LEASE }, TIMEOUT_MS),
     ),
+    call("3000 keys of 16 KiB on a lease, put and revoked", (client) => leaseLongKeys(client, 3000, 16_400)),
     call("all keys deleted, and wanted back", (client) =>
       client.call(KV.method.deleteRange, { ...all, prevKv: true }, TIMEOUT_MS),
     ),
     call("a range over keys that are deleted", (client) => client.call(KV.method.range, all, TIMEOUT_MS)),
   ];
+}
+
+/** They differ only at their ends. */
+async function leaseLongKeys(client: EtcdClient, count: number, length: number): Promise<void> {
+  const { ID } = await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS);
+  for (let at = 0; at < count; at += 10) {
+    const success = Array.from({ length: 10 }, (_, i) => put(String(at + i).padStart(length, "z"), "", ID));
+    await client.call(KV.method.txn, { success }, TIMEOUT_MS);
+  }
+  await client.call(Lease.method.leaseRevoke, { ID }, TIMEOUT_MS);
 }
 
 function txn(name: string, request: Txn): DearRequest {

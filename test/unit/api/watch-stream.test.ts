@@ -25,7 +25,7 @@ const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 /** A stream with watchers of one key, whose client reads only once it is let. */
 function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
   const sinks: WatchSink[] = [];
-  const state = { isSynced: true, asked: 0 };
+  const state = { isSynced: true, asked: 0, removed: 0 };
   const tallies = new NodeTallies();
   const node = {
     clock: new ManualClock(),
@@ -50,7 +50,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
           state.asked++;
           return state.isSynced;
         },
-        remove: () => undefined,
+        remove: () => void state.removed++,
       };
     },
   };
@@ -178,4 +178,13 @@ test.each([
   expect(counts.reduce((a, b) => a + b)).toBe(1000);
   expect(counts.length).toBeGreaterThanOrEqual(one.least);
   expect(counts.length).toBeLessThanOrEqual(one.most);
+});
+
+test("the watchers of a client that is gone are removed in many turns, and nothing is held for them meanwhile", async () => {
+  const { stream, sinks, state, tallies } = watchedStream();
+  stream.close();
+  expect(state.removed).toBeLessThan(WATCHERS / 4);
+  for (const sink of sinks) sink.deliver([EVENT], 2, 2);
+  expect(tallies.pendingEvents).toBe(0);
+  await expect.poll(() => state.removed).toBe(WATCHERS);
 });

@@ -261,3 +261,21 @@ test("a store that has lost the file CURRENT is refused: LevelDB would begin ano
   rmSync(join(folder, "CURRENT"));
   await expect(openLeveldownStore(folder)).rejects.toThrow("its file CURRENT is missing: put back a whole copy");
 });
+
+test("a few large rows are handed over in several turns, too", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const value = new Uint8Array(1_000_000);
+  let [turn, lastReadIn] = [0, 0];
+  const last = {
+    key: text("last"),
+    get value() {
+      lastReadIn = turn;
+      return value;
+    },
+  };
+  const rows = Array.from({ length: 10 }, (_, at) => ({ key: text(String(at)), value }));
+  setImmediate(() => turn++);
+  await store.write([...rows, last], { sync: true });
+  expect(lastReadIn).toBe(1);
+  await store.close();
+});

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { keyUnits } from "../../../server/base/pace.ts";
 import type { KeyIndex } from "../../../server/mvcc/key-index.ts";
 import type { KeyRange } from "../../../server/mvcc/key-range.ts";
 import type { KeyVersion } from "../../../server/mvcc/key-version.ts";
@@ -87,13 +88,13 @@ class Pair {
     const keys: string[] = [];
     let rest: KeyRange | undefined = range;
     while (rest) {
-      let visits = 0;
+      let [units, last] = [0, 0];
       rest = this.index.scan(rest, limit, (history) => {
-        visits++;
+        units += last = keyUnits(history.key.length);
         keys.push(history.key);
         this.checkHistory(history, history.key);
       });
-      expect(rest === undefined ? visits <= limit : visits === limit).toBe(true);
+      expect(units - last < limit && (rest === undefined || units >= limit)).toBe(true);
     }
     const expected = this.naive.keys(range);
     expect(keys).toEqual(expected);
@@ -255,3 +256,12 @@ test("a key with a long past finds each of its versions, also after a part of it
 function registryName(n: number): string {
   return `/registry/${String(n).padStart(6, "0")}`;
 }
+
+test("a scan visits fewer keys the longer they are, and one at least", () => {
+  const index = new TreeIndex();
+  const version = { main: 2, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 1 };
+  for (const letter of "abc") index.add(letter.repeat(100_000), undefined, version);
+  const seen: string[] = [];
+  const rest = index.scan(ALL, 10, ({ key }) => seen.push(key));
+  expect([seen, rest?.from]).toEqual([["a".repeat(100_000)], "b".repeat(100_000)]);
+});
