@@ -169,7 +169,7 @@ function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slice
   if (!lessor.lookup(id)) throw new DomainError("lease-not-found");
   const txn = mvcc.beginWrite();
   const pace = new Pace();
-  for (const key of yield* sortInSlices(lessor.namesOf(id), compareByteStrings)) {
+  for (const key of yield* sortInSlices(lessor.namesOf(id), compareByteStrings, ({ length }) => keyUnits(length))) {
     yield* txn.deleteRange({ from: key, to: `${key}\0`, isSingle: true }, pace);
     if (pace.isDue(keyUnits(key.length))) yield;
   }

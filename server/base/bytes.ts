@@ -1,6 +1,10 @@
+/** Up to so many bytes a loop compares faster than a call into Node. */
+const MAX_LOOPED_BYTES = 64;
+
 /** Bytewise order of two byte strings, the order of every key in the house: negative, zero or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
+  if (shared > MAX_LOOPED_BYTES) return Buffer.compare(a, b);
   for (let i = 0; i < shared; i++) {
     const difference = (a[i] ?? 0) - (b[i] ?? 0);
     if (difference !== 0) return difference;

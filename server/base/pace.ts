@@ -14,7 +14,7 @@ export class Pace {
   }
 }
 
-/** What it costs to handle a key of so many bytes. */
+/** What it costs to handle a key or a value of so many bytes. */
 export function keyUnits(length: number): number {
   return 1 + (length >> 10);
 }

@@ -41,6 +41,8 @@ const CONNECTION_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Bytes that may wait for a client that does not read, before nothing more is read from it either. */
 const MAX_UNSENT_BYTES = 256 * 1024;
 const HEADER_BYTES_AN_EVENT = 1024;
+/** What a frame that asks for nothing counts for in a turn: it may name a stream whose id was chosen to be slow to find. */
+const IDLE_FRAME_EVENTS = 1 / 4;
 /** Streams whose windows one more frame pays for: a change of all windows touches each stream that is open. */
 const STREAMS_PER_FRAME = 100;
 /** Requests that hear in one turn that their connection is gone. */
@@ -123,7 +125,7 @@ export class Connection<Owner> {
         if (this.#work >= maxEvents || this.#output.length > MAX_UNSENT_BYTES) return true;
         if (!this.#reader.next()) return false;
         if (this.#onFrame()) this.#work++;
-        else this.#spend(1);
+        else this.#onIdleFrame();
       }
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
@@ -366,6 +368,11 @@ export class Connection<Owner> {
   #setClientWindow(bytes: number): void {
     this.#spend(Math.floor(this.streams.size / STREAMS_PER_FRAME));
     this.streams.setClientWindow(bytes);
+  }
+
+  #onIdleFrame(): void {
+    this.#work += IDLE_FRAME_EVENTS;
+    this.#spend(1);
   }
 
   #spend(frames: number): void {

@@ -1,6 +1,7 @@
 import { byteString } from "../base/byte-string.ts";
 import { must } from "../base/assert.ts";
 import type { Revision } from "../base/ids.ts";
+import { keyUnits } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { StoreRow } from "../backend/store.ts";
@@ -51,7 +52,7 @@ export class HistoryEvents<Reader extends HistoryReader> {
       if (main !== this.#revision) this.finish();
       this.#revision = main;
       this.#offer(record, isTombstone ? main : undefined);
-      looks += 1 + this.#shares.length;
+      looks += (1 + this.#shares.length) * keyUnits(record.length);
       if (looks < LOOKS_PER_SLICE) continue;
       looks = 0;
       yield;

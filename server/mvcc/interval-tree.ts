@@ -1,13 +1,12 @@
+import { must } from "../base/assert.ts";
 import type { ByteString } from "../base/byte-string.ts";
-import type { Random } from "../base/prng.ts";
-import { seededRandom } from "../base/prng.ts";
 
 interface Node<V> {
   readonly from: ByteString;
   /** Undefined: to the end. */
   readonly to: ByteString | undefined;
   readonly value: V;
-  readonly priority: number;
+  height: number;
   left: Node<V> | undefined;
   right: Node<V> | undefined;
   /** The largest `to` in this subtree. */
@@ -15,13 +14,13 @@ interface Node<V> {
 }
 
 type Tree<V> = Node<V> | undefined;
+type Side = "left" | "right";
 
 /**
- * Intervals [from, to) of keys with a value each, asked for all that hold a key: a treap in the order of the
- * intervals whose nodes know the largest end below them. Its shape is drawn from a seeded generator.
+ * Intervals [from, to) of keys with a value each, asked for all that hold a key: an AVL tree in the order of the
+ * intervals whose nodes know the largest end below them. Clients choose the intervals, so its balance must not depend on luck.
  */
 export class IntervalTree<V> {
-  readonly #random: Random = seededRandom(1);
   #root: Tree<V>;
   #size = 0;
 
@@ -42,8 +41,7 @@ export class IntervalTree<V> {
 
   /** The interval must not be there yet. */
   add(from: ByteString, to: ByteString | undefined, value: V): void {
-    const priority = this.#random.below(0x7fffffff);
-    const node: Node<V> = { from, to, value, priority, left: undefined, right: undefined, maxTo: to };
+    const node: Node<V> = { from, to, value, height: 1, left: undefined, right: undefined, maxTo: to };
     this.#root = insert(this.#root, node);
     this.#size++;
   }
@@ -70,47 +68,49 @@ function stab<V>(node: Tree<V>, key: ByteString, visit: (value: V) => void): voi
 
 function insert<V>(root: Tree<V>, node: Node<V>): Node<V> {
   if (!root) return node;
-  if (node.priority > root.priority) {
-    [node.left, node.right] = split(root, node.from, node.to);
-    return updated(node);
-  }
   if (compareIntervals(node.from, node.to, root) < 0) root.left = insert(root.left, node);
   else root.right = insert(root.right, node);
-  return updated(root);
+  return balanced(root);
 }
 
 function remove<V>(root: Tree<V>, from: ByteString, to: ByteString | undefined): Tree<V> {
   if (!root) return undefined;
   const order = compareIntervals(from, to, root);
-  if (order === 0) return merge(root.left, root.right);
+  if (order === 0) return joined(root.left, root.right);
   if (order < 0) root.left = remove(root.left, from, to);
   else root.right = remove(root.right, from, to);
-  return updated(root);
+  return balanced(root);
 }
 
-/** All below the interval, and all above it. */
-function split<V>(root: Tree<V>, from: ByteString, to: ByteString | undefined): [Tree<V>, Tree<V>] {
-  if (!root) return [undefined, undefined];
-  if (compareIntervals(from, to, root) < 0) {
-    const [below, above] = split(root.left, from, to);
-    root.left = above;
-    return [below, updated(root)];
-  }
-  const [below, above] = split(root.right, from, to);
-  root.right = below;
-  return [updated(root), above];
+/** What was below a node that goes: the next interval takes its place. */
+function joined<V>(left: Tree<V>, right: Tree<V>): Tree<V> {
+  if (!left || !right) return left ?? right;
+  let next = right;
+  while (next.left) next = next.left;
+  next.right = remove(right, next.from, next.to);
+  next.left = left;
+  return balanced(next);
 }
 
-/** Joins two trees of which all of the first is below all of the second. */
-function merge<V>(low: Tree<V>, high: Tree<V>): Tree<V> {
-  if (!low) return high;
-  if (!high) return low;
-  if (low.priority > high.priority) {
-    low.right = merge(low.right, high);
-    return updated(low);
-  }
-  high.left = merge(low, high.left);
-  return updated(high);
+function balanced<V>(node: Node<V>): Node<V> {
+  const lean = heightOf(node.left) - heightOf(node.right);
+  if (Math.abs(lean) <= 1) return updated(node);
+  const [high, low] = lean > 0 ? (["left", "right"] as const) : (["right", "left"] as const);
+  const child = must(node[high]);
+  if (heightOf(child[low]) > heightOf(child[high])) node[high] = rotated(child, low, high);
+  return rotated(node, high, low);
+}
+
+/** The child on the side `up` takes the node's place. */
+function rotated<V>(node: Node<V>, up: Side, down: Side): Node<V> {
+  const child = must(node[up]);
+  node[up] = child[down];
+  child[down] = updated(node);
+  return updated(child);
+}
+
+function heightOf<V>(node: Tree<V>): number {
+  return node?.height ?? 0;
 }
 
 function updated<V>(node: Node<V>): Node<V> {
@@ -118,6 +118,7 @@ function updated<V>(node: Node<V>): Node<V> {
   if (node.left) max = later(max, node.left.maxTo);
   if (node.right) max = later(max, node.right.maxTo);
   node.maxTo = max;
+  node.height = 1 + Math.max(heightOf(node.left), heightOf(node.right));
   return node;
 }
 

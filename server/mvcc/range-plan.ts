@@ -2,6 +2,7 @@ import type { Compatibility } from "../base/compatibility.ts";
 import { compareBytes } from "../base/bytes.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Revision } from "../base/ids.ts";
+import { keyUnits } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { sortInSlices } from "../base/sort-in-slices.ts";
 import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTarget } from "../proto/gen/rpc_pb.js";
@@ -153,6 +154,10 @@ function* byValue(
   limit: number,
 ): Slices<readonly Uint8Array[]> {
   const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-  const all = yield* sortInSlices(records, (a, b) => sign * compareBytes(recordValue(a), recordValue(b)));
+  const all = yield* sortInSlices(
+    records,
+    (a, b) => sign * compareBytes(recordValue(a), recordValue(b)),
+    ({ length }) => keyUnits(length),
+  );
   return all.slice(0, limit);
 }

@@ -81,8 +81,10 @@ export class WatchHub {
     // Most often there are too few watchers, whichever they concern.
     if (changes.length * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
     let deliveries = 0;
-    for (const { name } of changes) this.#groupsOf(name, ({ size }) => (deliveries += size));
-    return deliveries > MAX_DELIVERIES_AT_ONCE;
+    return changes.some(({ name }) => {
+      this.#groupsOf(name, ({ size }) => (deliveries += size));
+      return deliveries > MAX_DELIVERIES_AT_ONCE;
+    });
   }
 
   /** The same with pauses, for a revision of any size. No other revision may come meanwhile. */

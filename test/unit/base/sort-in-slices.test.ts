@@ -33,3 +33,15 @@ test("pauses at least once for every ten thousand comparisons", () => {
 function byRank(a: { readonly rank: number }, b: { readonly rank: number }): number {
   return a.rank - b.rank;
 }
+
+test("pauses more often between items that take long to compare", () => {
+  const items = Array.from({ length: 100 }, (_, n) => (n * 37) % 101);
+  const sorting = () =>
+    sortInSlices(
+      items,
+      (a, b) => a - b,
+      () => 1000,
+    );
+  expect([...sorting()].length).toBeGreaterThan(items.length / 2);
+  expect(atOnce(sorting())).toEqual(items.toSorted((a, b) => a - b));
+});

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { seededRandom } from "../../../server/base/prng.ts";
 import { IntervalTree } from "../../../server/mvcc/interval-tree.ts";
 
 const name = fc.string({ minLength: 0, maxLength: 2, unit: fc.constantFrom("a", "b", "c", "d") });
@@ -26,4 +27,16 @@ test("stabbing finds exactly the intervals that hold the key, whatever was added
     }),
     { numRuns: 300 },
   );
+});
+
+test("no order of arrival makes the tree deep, not even one that knows a generator's numbers", () => {
+  const random = seededRandom(1);
+  const foreseen = Array.from({ length: 20_000 }, () => random.below(0x7fffffff));
+  for (const numbers of [foreseen, foreseen.toSorted((a, b) => a - b)]) {
+    const tree = new IntervalTree<true>();
+    for (const from of new Set(numbers)) tree.add(String(from).padStart(10, "0"), undefined, true);
+    let found = 0;
+    tree.stab("z", () => found++);
+    expect(found).toBe(tree.size);
+  }
 });

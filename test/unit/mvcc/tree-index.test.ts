@@ -262,6 +262,6 @@ test("a scan visits fewer keys the longer they are, and one at least", () => {
   const version = { main: 2, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 1 };
   for (const letter of "abc") index.add(letter.repeat(100_000), undefined, version);
   const seen: string[] = [];
-  const rest = index.scan(ALL, 10, ({ key }) => seen.push(key));
+  const rest = index.scan(ALL, 10, (history) => seen.push(history.key));
   expect([seen, rest?.from]).toEqual([["a".repeat(100_000)], "b".repeat(100_000)]);
 });

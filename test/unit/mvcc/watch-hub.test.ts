@@ -157,3 +157,18 @@ test("events that concern many watchers are handed over with pauses, and added u
   // Who wants no deletions gets nothing; the others get one of two lists.
   expect([...given.values()]).toEqual([3000, 3000]);
 });
+
+test("finding out that a revision is much work is little work", () => {
+  const hub = new WatchHub();
+  for (let at = 0; at < 10_000; at++) hub.add(watcher(`a${String(at)}`, "z"));
+  const looked = new Set<number>();
+  const changes = Array.from({ length: 1000 }, (_, at) => ({
+    ...deletion("key"),
+    get name() {
+      looked.add(at);
+      return "key";
+    },
+  }));
+  expect(hub.isMuch(changes)).toBe(true);
+  expect(looked.size).toBe(2);
+});
