@@ -51,8 +51,13 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     const text = await firstOf(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
     await memory.roomToHandle(method);
-    requireOpen(memory);
-    const response = await method.handle(request, call);
+    memory.beginHandling();
+    let response: unknown;
+    try {
+      response = await method.handle(request, call);
+    } finally {
+      memory.endHandling();
+    }
     // No pause if there is room: this answer has to be counted before the next one asks.
     const room = memory.roomToEncode(method);
     if (room) await room;

@@ -1,4 +1,3 @@
-import { DomainError } from "../base/domain-error.ts";
 import { UNARY_CALL_BYTES, requestBytes } from "../rpc/call-account.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -67,14 +66,16 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     try {
       const roomToHandle = this.memory.roomToHandle(this.method);
       if (roomToHandle) await roomToHandle;
-      if (this.memory.isClosed) throw new DomainError("canceled");
+      this.memory.beginHandling();
       const handled = this.method.handle(request, this);
       const response: unknown = handled instanceof Promise ? await handled : handled;
+      this.memory.endHandling();
       const roomToEncode = this.memory.roomToEncode(this.method);
       if (roomToEncode) await roomToEncode;
       this.answer(response);
       this.end(OK);
     } catch (error) {
+      this.memory.endHandling();
       this.fail(error);
     }
   }

@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import type { CallMemory } from "../base/call-memory.ts";
+import { DomainError } from "../base/domain-error.ts";
 import { decodedBytes } from "../proto/message-walk.ts";
 import { LEAST_SHARE_BYTES, type ClientMemory, type RoomWaiter } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
@@ -29,6 +30,8 @@ export class CallAccount implements CallMemory {
   #reservedBytes = 0;
   #waiter: RoomWaiter | undefined;
   #isClosed = false;
+  #isHandled = false;
+  #abandonedBytes = 0;
 
   constructor(memory: ClientMemory, connection: ConnectionAccount) {
     this.#memory = memory;
@@ -85,6 +88,20 @@ export class CallAccount implements CallMemory {
     return method.name === "Range" || method.name === "Txn" ? this.#take(LEAST_SHARE_BYTES) : undefined;
   }
 
+  /** The handler of a unary call begins. Throws if the call is over, or its host has left too much work behind. */
+  beginHandling(): void {
+    if (this.isClosed) throw new DomainError("canceled");
+    if (this.#memory.abandoned.isTooMuchOf(this.#connection.link.host)) throw new DomainError("too-many-requests");
+    this.#isHandled = true;
+  }
+
+  /** It has answered or failed, and holds the request no more. */
+  endHandling(): void {
+    this.#isHandled = false;
+    if (this.#abandonedBytes > 0) this.#memory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
+    this.#abandonedBytes = 0;
+  }
+
   /** Calls of the other services wait before their answers are encoded, if those may be large. */
   roomToEncode(method: BoundMethod): Promise<void> | undefined {
     const bytes = largestAnswers.get(method);
@@ -106,6 +123,10 @@ export class CallAccount implements CallMemory {
     this.#isClosed = true;
     // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
     this.#connection.add(0 - this.#keptBytes, 0 - this.#reservedBytes);
+    if (this.#isHandled) {
+      this.#abandonedBytes = this.#keptBytes;
+      this.#memory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
+    }
     if (!this.#waiter) return;
     this.#memory.waiting.delete(this.#waiter);
     this.#waiter.admit();

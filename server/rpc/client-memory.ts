@@ -1,4 +1,5 @@
 import { FairQueue, type Origin } from "../base/fair-queue.ts";
+import { AbandonedWork } from "./abandoned-work.ts";
 import { ConnectionAccount, Totals, type ClientLink } from "./connection-account.ts";
 
 /** How often `look` is to be called. Time is counted in looks, so a pause of this process is not held against anybody. */
@@ -44,6 +45,7 @@ type CutReason = "takes no answers" | "holds the most";
 export class ClientMemory {
   readonly limits: ClientMemoryLimits;
   readonly totals = new Totals();
+  readonly abandoned: AbandonedWork;
   readonly waiting = new FairQueue<RoomWaiter>();
   readonly #hosts = new Map<string, { readonly totals: Totals; readonly accounts: Set<ConnectionAccount> }>();
   readonly #onCut: ((account: ConnectionAccount, reason: CutReason) => void) | undefined;
@@ -51,6 +53,7 @@ export class ClientMemory {
 
   constructor(limits: ClientMemoryLimits, onCut?: (account: ConnectionAccount, reason: CutReason) => void) {
     this.limits = limits;
+    this.abandoned = new AbandonedWork(limits.roomBytes);
     this.#onCut = onCut;
   }
 

@@ -97,3 +97,19 @@ test.each([
   call.onEncoded(method, bytes);
   expect((call.roomToHandle(method) ?? call.roomToEncode(method)) !== undefined).toBe(waits);
 });
+
+test("a host whose given-up requests are still held is refused new ones until they go, over whichever connection", () => {
+  const abandoned = Array.from({ length: 51 }, () => {
+    const { account, call } = connect("a");
+    const one = call();
+    one.keep(2 * MB);
+    one.beginHandling();
+    one.close();
+    memory.close(account);
+    return one;
+  });
+  expect(() => connect("a").call().beginHandling()).toThrow(expect.objectContaining({ fault: "too-many-requests" }));
+  expect(() => connect("b").call().beginHandling()).not.toThrow();
+  abandoned[0]?.endHandling();
+  expect(() => connect("a").call().beginHandling()).not.toThrow();
+});
