@@ -60,7 +60,7 @@ export function chainRefusal(shown: readonly Certificate[], rules: ChainRules): 
   const [leaf, ...others] = shown;
   if (!leaf) return "tls: no certificate";
   const search = new ChainSearch(others, rules);
-  return search.refusalOf([], leaf);
+  return keyRefusal(leaf) ?? search.refusalOf([], leaf);
 }
 
 class ChainSearch {
@@ -112,15 +112,19 @@ function isSame(one: Certificate, other: Certificate): boolean {
   return one.subject === other.subject && one.x509.publicKey.equals(other.x509.publicKey);
 }
 
-function signatureRefusal(child: Certificate, { x509: { publicKey } }: Certificate): string | undefined {
+function signatureRefusal(child: Certificate, issuer: Certificate): string | undefined {
   if (!STRONG_SIGNATURES.some((pattern) => pattern.test(child.signatureAlgorithm))) {
     return "x509: cannot verify signature: insecure algorithm";
   }
-  const { modulusLength } = publicKey.asymmetricKeyDetails ?? {};
-  if (modulusLength !== undefined && modulusLength < MIN_RSA_BITS) {
-    return `crypto/rsa: ${String(modulusLength)}-bit keys are insecure`;
-  }
-  return child.x509.verify(publicKey) ? undefined : "x509: certificate signed by unknown authority";
+  return (
+    keyRefusal(issuer) ??
+    (child.x509.verify(issuer.x509.publicKey) ? undefined : "x509: certificate signed by unknown authority")
+  );
+}
+
+function keyRefusal({ x509 }: Certificate): string | undefined {
+  const { modulusLength = MIN_RSA_BITS } = x509.publicKey.asymmetricKeyDetails ?? {};
+  return modulusLength < MIN_RSA_BITS ? `crypto/rsa: ${String(modulusLength)}-bit keys are insecure` : undefined;
 }
 
 /** `2026-12-17T22:47:59Z` */

@@ -18,6 +18,8 @@ const MAX_RECORDS = 256;
 /** Extensions of a hello with lists of names (status_request, certificate_authorities): OpenSSL keeps fifty times their size. */
 const NAME_LISTS: ReadonlySet<number> = new Set([5, 47]);
 const MAX_NAME_LIST_BYTES = 4096;
+/** A hello with keys that withstand quantum computers has 2 to 4 KiB. OpenSSL takes 128 KiB, and 40 ms for them. */
+const MAX_HELLO_BYTES = 16 * 1024;
 
 const TOO_LONG = "tls: handshake is too long";
 const UNEXPECTED = "local error: tls: unexpected message";
@@ -104,6 +106,7 @@ export class HandshakeScreen {
 
 /** Version and random, session id, cipher suites and compression methods stand before the extensions (RFC 8446 §4.1.2). */
 function checkHello(body: Buffer): void {
+  if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG);
   const tail = [1, 2, 1].reduce((rest, lengthBytes) => vector(rest, lengthBytes)[1], body.subarray(2 + 32));
   for (let extensions = tail.subarray(2); extensions.length > 0;) {
     const [content, rest] = vector(extensions.subarray(2), 2);

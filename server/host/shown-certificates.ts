@@ -10,6 +10,8 @@ const MAX_OTHERS = 16;
 const MAX_OTHERS_BYTES = 20 * 1024;
 /** An ordinary certificate of an authority has 60 to 120. */
 const MAX_OTHERS_ELEMENTS = 1024;
+/** One's own has one more for each name. */
+const MAX_OWN_ELEMENTS = 4096;
 
 /** The tags of version (if any), serial number, algorithm, issuer, dates, subject and key (RFC 5280 §4.1). */
 const FIELDS = /^(a0)?023030303030/;
@@ -30,6 +32,8 @@ export function readShown(chain: readonly Buffer[]): readonly Certificate[] {
     throw new Error(
       "tls: too much follows the other side's own certificate: its file should hold only that and its issuers",
     );
+  if (chain[0] && countElements(chain[0]) > MAX_OWN_ELEMENTS)
+    throw new Error("tls: the other side's certificate has too many names or extensions");
   try {
     return chain.map(readOne);
   } catch (error) {

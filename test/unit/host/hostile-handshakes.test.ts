@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { connect as connectPlain, createServer as createPlainServer, type AddressInfo, type Server } from "node:net";
@@ -10,7 +11,14 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { paceRecords } from "../../../server/host/pace-records.ts";
 import { readShown } from "../../../server/host/shown-certificates.ts";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
-import { compressedKey, forge, IS_AUTHORITY, NAMES_LOOPBACK, ownCurveKey } from "../../support/forged-certificates.ts";
+import {
+  compressedKey,
+  der,
+  forge,
+  IS_AUTHORITY,
+  NAMES_LOOPBACK,
+  ownCurveKey,
+} from "../../support/forged-certificates.ts";
 import { BROKEN_PURPOSES, party, quote, RELATIVE_CRL, rsaKey, type Party } from "../../support/forged-certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -77,6 +85,12 @@ const HOSTILE = [
     member,
     GOOD + forge(party("a,".repeat(400)), upper, [IS_AUTHORITY]),
     "only that and its issuers",
+  ],
+  [
+    "thousands of names of its own",
+    member,
+    forge(member, root, [der(0x30, der(6, "551d11"), der(4, der(0x30, "820161".repeat(5000))))]),
+    "too many names",
   ],
   ["many certificates", member, GOOD + ROOT.repeat(17), "only that and its issuers"],
   ["large certificates", member, GOOD + forge(upper, upper, [quote("x".repeat(30_000))]), "only that and its issuers"],
@@ -155,8 +169,8 @@ test.each<SecureContextOptions>([
 });
 
 test("purposes that cannot be read are not taken for any purpose", () => {
-  const der = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
-  expect(() => readShown([der])).toThrow("invalid extended key usages");
+  const bytes = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
+  expect(() => readShown([bytes])).toThrow("invalid extended key usages");
 });
 
 test("a negative serial number is refused", () => {
@@ -187,13 +201,18 @@ test("of several common names the last one has to be allowed", async () => {
 /** Hexadecimal bytes behind their length. */
 const sized = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
 
-test("a hello with thousands of names is refused, also where no certificate is asked for", async () => {
+test.each([
+  ["thousands of names", `002f${sized(sized("00023000".repeat(3000)))}`],
+  ["thousands of keys", `0033${sized(sized("001d000100".repeat(4000)))}`],
+])("a hello with %s is refused, also where no certificate is asked for", async (_name, extension) => {
   const { port, rejections } = await listenTls({ ...memberFiles(), trustedCaFile: undefined });
-  const names = `002f${sized(sized("00023000".repeat(3000)))}`;
-  const hello = `0100${sized(`0303${"00".repeat(33)}${sized("1301")}0100${sized(names)}`)}`;
+  const hello = `0100${sized(`0303${"00".repeat(33)}${sized("1301")}0100${sized(extension)}`)}`;
   connectPlain(port, "127.0.0.1")
     .on("error", () => undefined)
-    .write(`160301${sized(hello)}`, "hex");
+    .write(
+      hello.replaceAll(/.{1,20000}/g, (part) => `160301${sized(part)}`),
+      "hex",
+    );
   await expect.poll(() => rejections).toEqual(["tls: handshake is too long"]);
 });
 
@@ -231,4 +250,13 @@ test("a flood of key updates ends its connection", async () => {
     client.kill();
   });
   await expect.poll(() => ends).toEqual(["tls: too many non-advancing records"]);
+});
+
+test("a key that can be factored opens nothing, whoever vouches for it", async () => {
+  const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 512 });
+  const weak = { name: "root", privateKey, spki: publicKey.export({ type: "spki", format: "der" }) };
+  const { port, rejections } = await listenTls(memberFiles());
+  const options = { maxVersion: "TLSv1.2", ciphers: "DEFAULT@SECLEVEL=0", key: keyOf(weak) } as const;
+  await expect(askTls(port, caller({ ...options, cert: forge(weak, root, [NAMES_LOOPBACK]) }))).rejects.toThrow();
+  await expect.poll(() => rejections).toEqual([expect.stringContaining("512-bit keys are insecure")]);
 });
