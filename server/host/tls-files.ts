@@ -96,8 +96,10 @@ export function clientTls(
   const judge = isVerified ? new CertificateJudge(material, SERVER) : undefined;
   return (options) => {
     const secureContext = material.freshContext();
+    // With an impossible path the socket fails at once. Naming a server on it would throw, and leave its error to nobody.
+    const servername = options.path ? undefined : options.servername;
     // A session that is taken up again shows no certificates.
-    const socket = connect({ ...options, secureContext, session: undefined, rejectUnauthorized: false });
+    const socket = connect({ ...options, servername, secureContext, session: undefined, rejectUnauthorized: false });
     // Not before: Node takes a new handle for each address that it tries.
     socket.prependOnceListener("connect", () => {
       guardRecords(socket);

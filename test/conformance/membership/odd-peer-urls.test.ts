@@ -1,0 +1,19 @@
+import { expect, onTestFinished, test } from "vitest";
+import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../support/cluster.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+test.each([
+  ["too long", `unixs://${"a".repeat(120)}:1`],
+  ["with a zero byte", "unixs://a\0b:1"],
+])("a peer whose socket's path is %s ends nobody, and can be removed after a restart", async (_, url) => {
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const { client } = cluster.member(0);
+  const { member } = await client.call(ClusterService.method.memberAdd, { peerURLs: [url], isLearner: true });
+  await cluster.member(0).kill();
+  await cluster.start();
+  const { members } = await client.call(ClusterService.method.memberRemove, { ID: member?.ID ?? 0n }, 30_000);
+  expect(members).toHaveLength(1);
+});
