@@ -2,6 +2,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/health-checks.ts";
 import type { HttpHandler } from "./access-control.ts";
 
+/** Node takes seconds for a query of a megabyte. */
+const MAX_URL_LENGTH = 8 * 1024;
+
 /** What whoever probes or scrapes a member is told. */
 export interface ProbeSources {
   readonly health: (options: {
@@ -29,8 +32,11 @@ export function httpHandler(sources: Sources): HttpHandler {
 }
 
 async function answer(sources: Sources, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const url = new URL(request.url ?? "/", "http://localhost");
-  const [, head = "", tail] = url.pathname.split("/");
+  const { url = "/" } = request;
+  if (url.length > MAX_URL_LENGTH) return send(response, 414, "text/plain; charset=utf-8", "Request URI Too Long\n");
+  const [path = ""] = url.split("?", 1);
+  const query = new URLSearchParams(url.slice(path.length));
+  const [, head = "", tail] = path.split("/");
   if (tail === "") return notFound(response);
   switch (head) {
     case "version":
@@ -38,11 +44,11 @@ async function answer(sources: Sources, request: IncomingMessage, response: Serv
       if (isGet(request, response)) send(response, 200, "application/json", JSON.stringify(sources.version()));
       return;
     case "health":
-      if (isGet(request, response)) await answerHealth(sources, url, response);
+      if (isGet(request, response)) await answerHealth(sources, query, response);
       return;
     case "livez":
     case "readyz":
-      if (isGet(request, response)) await answerProbe(sources, head, tail, url, response);
+      if (isGet(request, response)) await answerProbe(sources, head, tail, query, response);
       return;
     case "metrics": {
       if (!isGet(request, response)) return;
@@ -71,10 +77,10 @@ function variablesText(variables: Readonly<Record<string, unknown>>): string {
   return `{\n${lines.join(",\n")}\n}`;
 }
 
-async function answerHealth(sources: ProbeSources, url: URL, response: ServerResponse): Promise<void> {
+async function answerHealth(sources: ProbeSources, query: URLSearchParams, response: ServerResponse): Promise<void> {
   const { isHealthy, reason } = await sources.health({
-    isSerializable: url.searchParams.get("serializable") === "true",
-    excludedAlarms: new Set(url.searchParams.getAll("exclude")),
+    isSerializable: query.get("serializable") === "true",
+    excludedAlarms: new Set(query.getAll("exclude")),
   });
   const body = JSON.stringify({ health: String(isHealthy), reason });
   send(response, isHealthy ? 200 : 503, "application/json", body);
@@ -84,11 +90,11 @@ async function answerProbe(
   sources: ProbeSources,
   probe: "livez" | "readyz",
   only: string | undefined,
-  url: URL,
+  query: URLSearchParams,
   response: ServerResponse,
 ): Promise<void> {
   const all: readonly CheckName[] = CHECK_NAMES[probe];
-  const excluded = new Set(url.searchParams.getAll("exclude"));
+  const excluded = new Set(query.getAll("exclude"));
   const named = only === undefined ? all.filter((name) => !excluded.has(name)) : all.filter((name) => name === only);
   if (named.length === 0 && only !== undefined) {
     send(response, 404, "text/plain; charset=utf-8", "404 page not found\n");
@@ -101,7 +107,7 @@ async function answerProbe(
     isHealthy &&= result.isHealthy;
     lines.push(result.isHealthy ? `[+]${name} ok\n` : `[-]${name} failed: ${result.reason}\n`);
   }
-  const isVerbose = url.searchParams.has("verbose") || !isHealthy;
+  const isVerbose = query.has("verbose") || !isHealthy;
   const body = `${isVerbose ? lines.join("") : ""}${isHealthy ? "ok\n" : ""}`;
   send(response, isHealthy ? 200 : 503, "text/plain; charset=utf-8", body);
 }

@@ -1,5 +1,10 @@
 import { pino, type DestinationStream } from "pino";
 import type { LogFields, Logger } from "../ports/logger.ts";
+import { LogSampler } from "./log-sampler.ts";
+
+/** Fields may quote a client. Errors have room for a stack. */
+const MAX_FIELD_LENGTH = 1024;
+const MAX_ERROR_FIELD_LENGTH = 8192;
 
 /** Levels of etcd's --log-level that pino knows under the same or a near name. */
 const PINO_LEVELS: Readonly<Record<string, string>> = { dpanic: "error", panic: "fatal" };
@@ -21,15 +26,25 @@ export function jsonLogger(destination: DestinationStream, level: string, caller
     debug: log((fields, message) => logger.debug(fields, message)),
     info: log((fields, message) => logger.info(fields, message)),
     warn: log((fields, message) => logger.warn(fields, message)),
-    error: log((fields, message) => logger.error(fields, message)),
+    error: log((fields, message) => logger.error(fields, message), MAX_ERROR_FIELD_LENGTH),
   };
 }
 
 /** Our order of arguments over pino's. */
-function log(write: (fields: LogFields, message: string) => void) {
+function log(write: (fields: LogFields, message: string) => void, maxLength = MAX_FIELD_LENGTH) {
+  const sampler = new LogSampler();
   return (message: string, fields: LogFields = {}): void => {
-    write(fields, message);
+    if (sampler.admits(message, performance.now())) write(shortened(fields, maxLength), message);
   };
+}
+
+function shortened(fields: LogFields, maxLength: number): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value === "string" && value.length > maxLength ? `${value.slice(0, maxLength)}…` : value,
+    ]),
+  );
 }
 
 /** zap's layout `2006-01-02T15:04:05.000000Z0700`, always in UTC. */

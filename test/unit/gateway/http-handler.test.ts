@@ -25,7 +25,7 @@ test("the process's variables are shown one a line, and are sound JSON", async (
   expect(JSON.parse(body)).toEqual(debugVariables());
 });
 
-test.each(["/debug/requests", "/debug", "/nothing"])("%s is not there", async (path) => {
+test.each(["/debug/requests", "/debug", "/nothing", "/\\["])("%s is not there", async (path) => {
   expect(await get(path, { debugVariables })).toEqual([404, "404 page not found\n"]);
 });
 
@@ -39,4 +39,8 @@ test("a port that has only what probes ask for tells nothing else", async () => 
   expect(await get("/metrics", probes)).toEqual([200, "up 1\n"]);
   for (const path of ["/version", "/debug/vars"])
     expect(await get(path, probes)).toEqual([404, "404 page not found\n"]);
+});
+
+test("a query of a megabyte is not read", async () => {
+  expect((await get(`/health?${"a&".repeat(500_000)}`, {}))[0]).toBe(414);
 });

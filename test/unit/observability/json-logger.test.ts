@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { jsonLogger } from "../../../server/observability/json-logger.ts";
+import { LogSampler } from "../../../server/observability/log-sampler.ts";
+
+test("what a client says fills no log, by its length or by its number", () => {
+  const lines: string[] = [];
+  const logger = jsonLogger({ write: (line) => lines.push(line) }, "info");
+  for (let at = 0; at < 2000; at++) logger.warn("refused", { user: "x".repeat(100_000), at });
+  expect(JSON.parse(lines[0] ?? "")).toMatchObject({ user: `${"x".repeat(1024)}…`, at: 0 });
+  expect(lines.length).toBeLessThan(500);
+});
+
+test("each message has its hundred lines a second, and then every hundredth", () => {
+  const sampler = new LogSampler();
+  const admitted = (message: string, nowMs: number): number =>
+    Array.from({ length: 1000 }, () => sampler.admits(message, nowMs)).filter(Boolean).length;
+  expect([admitted("a", 0), admitted("b", 0), admitted("a", 999), admitted("a", 1000)]).toEqual([109, 109, 10, 109]);
+});
