@@ -2,7 +2,7 @@ import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/cluster.ts";
 import { bytes, details } from "../../support/etcd-client.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
-import { fillUp, makeRoom, mount } from "./small-disk.ts";
+import { fillUp, leaveInodes, makeRoom, mount } from "./small-disk.ts";
 
 const DISK_MIB = 512;
 const KEYS = 6000;
@@ -26,6 +26,10 @@ export async function defragmentsWithoutRoom(cluster: Cluster, verdicts: Verdict
     verdicts.check(member.isRunning, `${what}, ${rest}: the member goes on and takes writes`);
     makeRoom(member);
   }
+  leaveInodes(member, 1);
+  const answer = await defragment(member);
+  verdicts.check(answer !== "done" && member.isRunning, `${what}, one inode left: the member goes on: ${answer}`);
+  leaveInodes(member, 10_000);
   verdicts.check((await defragment(member)) === "done", `${what}: it succeeds once there is room`);
   await member.kill();
   await cluster.start();

@@ -22,6 +22,12 @@ export function resize({ dataDir }: ClusterMember, sizeMib: number): void {
   execFileSync("mount", ["-o", `remount,size=${String(sizeMib)}m`, dataDir]);
 }
 
+/** Leaves room for so many more files. */
+export function leaveInodes({ dataDir }: ClusterMember, count: number): void {
+  const { files, ffree } = statfsSync(dataDir);
+  execFileSync("mount", ["-o", `remount,nr_inodes=${String(files - ffree + count)}`, dataDir]);
+}
+
 export function unmountAll(): void {
   for (const folder of mounted) execFileSync("umount", ["--lazy", folder]);
   mounted.clear();
