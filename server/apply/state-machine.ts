@@ -131,12 +131,14 @@ export class StateMachine {
    */
   *apply(entry: EntryPosition, request: InternalRaftRequest | undefined, options: ApplyOptions): Fetching<Outcome> {
     assert(entry.index > this.#position.index, "no entry is applied twice");
-    const { write, ...applied } = request ? yield* this.#workOut(entry.index, request, options) : NOTHING;
+    const { write, response, changes, facts, fault } = request
+      ? yield* this.#workOut(entry.index, request, options)
+      : NOTHING;
     const writing = write?.();
     if (writing) yield* writing;
     this.#position = entry;
     this.#noteSize();
-    return { index: entry.index, revision: this.mvcc.currentRevision, ...applied };
+    return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, facts, fault };
   }
 
   /** Applies a committed configuration change; tell raft the effective one. */
@@ -185,7 +187,8 @@ export class StateMachine {
 
   *#workOut(index: Index, request: InternalRaftRequest, options: ApplyOptions): Fetching<Applied> {
     const context = {
-      ...options,
+      nowMs: options.nowMs,
+      isWaiting: options.isWaiting,
       index,
       username: request.header?.username ?? "",
       authRevision: request.header?.authRevision ?? 0n,

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { messageOf } from "../base/message-of.ts";
 import type { ClientGuard, ClientWork } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -8,6 +8,9 @@ const current = new AsyncLocalStorage<ClientWork>();
 
 /** Calls a function as nobody's work: for what serves many clients at once, whoever happened to set it off. */
 export const outsideClientWork = AsyncLocalStorage.snapshot();
+
+/** Work is entered from here, and Node puts back what was before: `current.run` copies the context twice, at five times the cost. */
+const nobody = new AsyncResource("ClientWork");
 
 /** The guard of this process. It also knows whose work an exception belongs to that nobody has caught. */
 export class ProcessGuard implements ClientGuard {
@@ -31,17 +34,17 @@ export class ProcessGuard implements ClientGuard {
   }
 
   run(work: ClientWork, task: () => void | Promise<void>): void {
-    const fail = (error: unknown): void => {
-      this.#end(work, error);
-    };
-    current.run(work, () => {
-      try {
-        task()?.catch(fail);
-      } catch (error) {
-        fail(error);
-      }
-    });
+    nobody.runInAsyncScope(this.#enter, undefined, work, task);
   }
+
+  readonly #enter = (work: ClientWork, task: () => void | Promise<void>): void => {
+    current.enterWith(work);
+    try {
+      task()?.catch((error: unknown) => this.#end(work, error));
+    } catch (error) {
+      this.#end(work, error);
+    }
+  };
 
   readonly onBug = (error: unknown): void => {
     this.#report(error, current.getStore());

@@ -1,3 +1,4 @@
+import { ChurnMap } from "../base/churn-map.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { DataSender } from "./data-sender.ts";
 import { DEFAULT_WINDOW_BYTES, FrameType, MAX_WINDOW_BYTES } from "./frame.ts";
@@ -22,9 +23,9 @@ export class Streams<Owner> {
   readonly #windowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #begun = 0;
-  #open = new Map<number, Stream<Owner>>();
+  #open = new ChurnMap<number, Stream<Owner>>();
   /** Those that were open when the connection ended and have not been given up yet. */
-  #closed = new Map<number, Stream<Owner>>();
+  #closed = new ChurnMap<number, Stream<Owner>>();
   readonly #abandoned = new Set<number>();
 
   constructor(output: Output, events: RequestEvents<Owner>, windowBytes: number) {
@@ -125,16 +126,16 @@ export class Streams<Owner> {
   /** The connection is gone: nothing is sent any more. Its requests hear of it by `giveUpClosed`. */
   close(): void {
     this.#closed = this.#open;
-    this.#open = new Map();
+    this.#open = new ChurnMap();
     this.sender.dropAll();
   }
 
   /** Gives up so many of the streams that were open in the end; whether there are more. */
   giveUpClosed(max: number): boolean {
     let left = max;
-    for (const [id, stream] of this.#closed) {
+    for (const stream of this.#closed.values()) {
       if (left-- === 0) return true;
-      this.#closed.delete(id);
+      this.#closed.delete(stream.id);
       this.giveUp(stream);
     }
     return false;

@@ -140,7 +140,7 @@ export class ApplyQueue {
     if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
     const work = { entry, request: undefined, nowMs: this.#options.clock.monotonicMs() };
     try {
-      return this.#applyRequest({ ...work, request: requestOf(entry) });
+      return this.#applyRequest({ entry, request: requestOf(entry), nowMs: work.nowMs });
     } catch (error) {
       return this.#passOver(work, error);
     }

@@ -1,5 +1,6 @@
 import type { AnswerTaker } from "../base/answer-taker.ts";
 import { must } from "../base/assert.ts";
+import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
 import { ConsensusTallies } from "../consensus/consensus-tallies.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -66,7 +67,7 @@ export interface ProposalsOptions {
  */
 export class Proposals<Outcome> implements ProposalSource {
   readonly #options: ProposalsOptions;
-  readonly #waiters = new Map<bigint, Waiter<Outcome>>();
+  #waiters = new ChurnMap<bigint, Waiter<Outcome>>();
   readonly #tallies: ConsensusTallies;
   #queue: Waiter<Outcome>[] = [];
   #queuedBytes = 0;
@@ -146,7 +147,7 @@ export class Proposals<Outcome> implements ProposalSource {
   fail(fault: Fault): void {
     this.#end = fault;
     for (const waiter of this.#waiters.values()) waiter.reject(new DomainError(fault));
-    this.#waiters.clear();
+    this.#waiters = new ChurnMap();
     this.#queue = [];
     this.#queuedBytes = 0;
     this.#sweep?.cancel();

@@ -1,0 +1,14 @@
+import { expect, test } from "vitest";
+import { ChurnMap } from "../../../server/base/churn-map.ts";
+
+test("entries and their order outlive every renewal", () => {
+  const [churning, plain] = [new ChurnMap<number, number>(), new Map<number, number>()];
+  for (const map of [churning, plain]) {
+    for (let key = 0; key < 30_000; key++) {
+      map.set(key, key);
+      if (key % 10 !== 0) map.delete(key - 20);
+    }
+  }
+  expect([...churning.values()]).toEqual([...plain.values()]);
+  expect([churning.size, churning.get(10), churning.has(11)]).toEqual([plain.size, 10, false]);
+});
