@@ -1,5 +1,6 @@
 import type { Revision } from "../base/ids.ts";
 import { detached } from "../base/slab.ts";
+import { RecordColumns } from "./record-columns.ts";
 import { RevisionMap } from "./revision-map.ts";
 
 /** What the cache may hold if nothing else is said. */
@@ -15,8 +16,8 @@ const ENTRY_OVERHEAD = 128;
  */
 export class ValueCache {
   readonly #maxYoungBytes: number;
-  #young = new RevisionMap<Uint8Array>();
-  #old = new RevisionMap<Uint8Array>();
+  #young = new Generation();
+  #old = new Generation();
   #youngBytes = 0;
   #oldBytes = 0;
 
@@ -40,7 +41,7 @@ export class ValueCache {
   /** A record is known here at most once in each generation; a record larger than half of the cache is not held. */
   set(main: Revision, sub: number, record: Uint8Array): void {
     const bytes = record.length + ENTRY_OVERHEAD;
-    if (bytes > this.#maxYoungBytes || this.#young.has(main, sub)) return;
+    if (bytes > this.#maxYoungBytes || this.#young.get(main, sub)) return;
     if (this.#youngBytes + bytes > this.#maxYoungBytes) this.#turn();
     this.#young.set(main, sub, record);
     this.#youngBytes += bytes;
@@ -49,7 +50,24 @@ export class ValueCache {
   #turn(): void {
     this.#old = this.#young;
     this.#oldBytes = this.#youngBytes;
-    this.#young = new RevisionMap();
+    this.#young = new Generation();
     this.#youngBytes = 0;
+  }
+}
+
+/** What is written comes in order, and is most of it. */
+class Generation {
+  readonly #inOrder = new RecordColumns();
+  readonly #others = new RevisionMap<Uint8Array>();
+
+  get(main: Revision, sub: number): Uint8Array | undefined {
+    // None of the others comes after the last one in order.
+    if (this.#inOrder.isNext(main, sub)) return undefined;
+    return this.#others.get(main, sub) ?? this.#inOrder.get(main, sub);
+  }
+
+  set(main: Revision, sub: number, record: Uint8Array): void {
+    if (this.#inOrder.isNext(main, sub)) this.#inOrder.append(main, sub, record);
+    else this.#others.set(main, sub, record);
   }
 }

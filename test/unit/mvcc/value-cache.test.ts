@@ -1,3 +1,4 @@
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 
@@ -32,4 +33,20 @@ test("each change of a large transaction is found under its own revision", () =>
   for (const [at, [main, sub]] of changes.entries()) cache.set(main, sub, Uint8Array.of(at));
   expect(changes.map(([main, sub]) => cache.get(main, sub)?.[0])).toEqual([0, 1, 2, 3, 4, 5]);
   expect([cache.get(5, 1025), cache.get(7, 1024)]).toEqual([undefined, undefined]);
+});
+
+test("records are found in whichever order they came, and in whichever part of a buffer they are", () => {
+  const revision = fc.tuple(fc.nat(60), fc.nat(3));
+  fc.assert(
+    fc.property(fc.array(revision, { maxLength: 300, size: "max" }), fc.boolean(), (drawn, isInOrder) => {
+      const revisions = isInOrder ? drawn.toSorted((a, b) => a[0] - b[0] || a[1] - b[1]) : drawn;
+      const cache = new ValueCache(1_000_000);
+      for (const [main, sub] of revisions) cache.set(main, sub, Uint8Array.of(9, main, sub, 9).subarray(1, 3));
+      const held = new Set(revisions.map(String));
+      const asked = Array.from({ length: 62 * 4 }, (_, at) => [at >> 2, at & 3] as const);
+      expect(asked.map(([main, sub]) => cache.get(main, sub)?.join())).toEqual(
+        asked.map(String).map((name) => (held.has(name) ? name : undefined)),
+      );
+    }),
+  );
 });
