@@ -44,7 +44,7 @@ if (options.help) {
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then
---record  writes the list of the cases that passed`);
+--record  writes the list of the cases that passed, unless one has failed`);
 } else if (chosen === undefined) {
   console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
   process.exitCode = 2;
@@ -115,6 +115,12 @@ function layOutSources(work: string): void {
 function judge(suite: Suite, { leaves }: SuiteOutcomes): number {
   const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
+  const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
+  // A case that fails leaves goroutines behind, for which the suite skips most of the later ones.
+  if (options.record && failed.length > 0) {
+    console.log(`the list stays as it is, because these did not pass: ${failed.join(", ")}`);
+    return 1;
+  }
   if (options.record) writeFileSync(list, `${passed.join("\n")}\n`);
   const expected =
     options.run === "."
