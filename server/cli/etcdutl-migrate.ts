@@ -17,8 +17,8 @@ export function addMigrateCommand(program: Command): void {
     .addHelpText(
       "after",
       `
-The storage version is the row that says which release of etcd understands the rows of a snapshot. ${minorText(STORAGE_VERSION_SINCE)} has it; 3.5 is
-told by its absence. That is all that differs between the two, in etcd and here, and all that this command changes:
+The storage version is the row that says which release of etcd understands the rows of a snapshot. ${minorText(STORAGE_VERSION_SINCE)} and later have it; 3.5 is
+told by its absence. That is all that differs between them, in etcd and here, and all that this command changes:
 what a member makes of its data afterwards is a snapshot of that release. How Kvorum lays its files out has a version of
 its own, which a member checks and brings up by itself when it starts.`,
     )
