@@ -1,3 +1,4 @@
+import type { CallMemory } from "../base/call-memory.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Fifo } from "../base/fifo.ts";
 import type { Revision } from "../base/ids.ts";
@@ -10,6 +11,9 @@ import { bytesIn } from "./watch-bytes.ts";
 /** Bytes of events that may wait for their reader; beyond that they are read from history later. */
 const MAX_QUEUED_BYTES = 256 * 1024;
 
+/** Watched keys are with whoever asks, with the watcher, and with the hub as text. */
+const KEY_COPIES = 3;
+
 /** A key, or all keys from the first to before the second. */
 export interface WatchedKeys {
   readonly key: Uint8Array;
@@ -19,11 +23,13 @@ export interface WatchedKeys {
 /** What a call waits for, one watch after the other: whoever makes the call may go away at any time. */
 export class CallWatches {
   readonly #node: Node;
+  readonly #memory: CallMemory | undefined;
   #isCancelled = false;
   #feed: WatchFeed | undefined;
 
   constructor(node: Node, call: CallContext) {
     this.#node = node;
+    this.#memory = call.taker?.memory;
     call.onCancelled(() => {
       this.#isCancelled = true;
       this.#feed?.fail(new DomainError("canceled"));
@@ -35,11 +41,14 @@ export class CallWatches {
     if (this.#isCancelled) throw new DomainError("canceled");
     const feed = new WatchFeed(this.#node, keys, from);
     this.#feed = feed;
+    const bytes = KEY_COPIES * (keys.key.length + keys.rangeEnd.length);
+    this.#memory?.keep(bytes);
     try {
       return await use(feed);
     } finally {
       this.#feed = undefined;
       feed.close();
+      this.#memory?.keep(-bytes);
     }
   }
 }

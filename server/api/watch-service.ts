@@ -14,15 +14,16 @@ export function watchService(node: Node, access: Access, limits: WatchLimits): I
     async watch(call) {
       refuseOnLearner(node);
       const stream = new WatchStream(node, call, limits);
+      const serving = serve(stream, call, (request) => watchRefusal(node, access, call, request));
       try {
-        await Promise.race([
-          serve(stream, call, (request) => watchRefusal(node, access, call, request)),
-          stream.closed,
-        ]);
+        await Promise.race([serving, stream.closed]);
       } finally {
         stream.close();
       }
-      if (call.isCancelled) throw new DomainError("watch-canceled");
+      if (!call.isCancelled) return;
+      // A request may still wait for its login, and counts as abandoned for as long as this runs.
+      await Promise.allSettled([serving]);
+      throw new DomainError("watch-canceled");
     },
   };
 }

@@ -213,6 +213,8 @@ export class WatchStream {
   }
 
   #notifyProgress(): void {
+    // They would pile up for a client that does not read.
+    if (!this.#queue.takesEvents) return;
     for (const watch of this.#watches.values()) {
       if (watch.wantsProgress && !watch.isFresh && watch.handle?.isSynced)
         this.#queue.push({ watchId: watch.voice.id });

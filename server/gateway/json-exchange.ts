@@ -51,13 +51,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     const text = await firstOf(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
     await memory.roomToHandle(method);
-    memory.beginHandling();
-    let response: unknown;
-    try {
-      response = await method.handle(request, call);
-    } finally {
-      memory.endHandling();
-    }
+    const response = await memory.handling(() => method.handle(request, call));
     // No pause if there is room: this answer has to be counted before the next one asks.
     const room = memory.roomToEncode(method);
     if (room) await room;
@@ -88,7 +82,7 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
         return call.isCancelled;
       },
     };
-    await method.handle(stream);
+    await call.memory.handling(() => method.handle(stream));
     await lines.drained();
   });
 }

@@ -12,6 +12,8 @@ import type { SocketAccounts } from "./socket-accounts.ts";
 const HEADER_TEXT_BYTES = 48;
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
+/** More are refused: a megabyte of empty headers would take ten times that on the heap, and 100 ms. */
+const MAX_HEADERS = 4096;
 /** A client may take this long to send its headers (etcd's ReadHeaderTimeout). */
 const HEADERS_TIMEOUT_MS = 5 * 60 * 1000;
 /** Go's default for servers of HTTP/2. */
@@ -46,7 +48,7 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
   );
   // Else Node ends a connection with its input, whatever the socket allows.
   Object.assign(http1, { httpAllowHalfOpen: true });
-  http1.maxHeadersCount = 0;
+  http1.maxHeadersCount = MAX_HEADERS;
   watchDeadlines(http1);
   // Without a listener Node's parser reads past the stream, and so past its pace.
   http1.on("connection", (socket: Socket) => paceInput(socket.on("data", () => undefined)));

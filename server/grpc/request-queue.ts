@@ -36,6 +36,12 @@ export class RequestQueue<T extends object> implements AsyncIterable<T> {
     this.#notify();
   }
 
+  /** Ends it without the requests that wait. */
+  abandon(): void {
+    this.#waiting.clear();
+    this.end();
+  }
+
   async *[Symbol.asyncIterator](): AsyncIterator<T> {
     let left = MAX_A_TURN;
     for (;;) {

@@ -51,7 +51,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     this.#hasStarted = true;
     this.begin(async () => {
       try {
-        await this.method.handle(this);
+        await this.memory.handling(() => this.method.handle(this));
         this.end({ code: this.isCancelled ? Code.CANCELED : Code.OK, message: "" });
       } catch (error) {
         this.fail(error);
@@ -69,7 +69,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   override onReset(): void {
     super.onReset();
     this.#messages.close();
-    this.requests.end();
+    this.requests.abandon();
     this.onSent();
   }
 

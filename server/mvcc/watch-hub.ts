@@ -1,5 +1,6 @@
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
+import { keyUnits } from "../base/pace.ts";
 import { atOnce, type Slices } from "../base/slices.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
@@ -74,15 +75,16 @@ export class WatchHub {
     else atOnce(this.notifyInSlices(changes, revision));
   }
 
-  /** Whether handing these over takes longer than a turn of the event loop may: by their number, or by that of their watchers. */
+  /** Whether handing these over takes longer than a turn of the event loop may: by their number, that of their watchers, or the length of their keys. */
   isMuch(changes: readonly KeyChange[]): boolean {
     if (this.#watcherCount === 0) return false;
     if (changes.length > MAX_EVENTS_AT_ONCE) return true;
     // Most often there are too few watchers, whichever they concern.
-    if (changes.length * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
+    const units = changes.reduce((sum, { key }) => sum + keyUnits(key.length), 0);
+    if (units * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
     let deliveries = 0;
     return changes.some(({ name }) => {
-      this.#groupsOf(name, ({ size }) => (deliveries += size));
+      this.#groupsOf(name, ({ size }) => (deliveries += size * keyUnits(name.length)));
       return deliveries > MAX_DELIVERIES_AT_ONCE;
     });
   }
@@ -99,9 +101,10 @@ export class WatchHub {
         const theirs = wanted.get(group);
         if (!theirs) wanted.set(group, [event]);
         else if (theirs.length <= MAX_EVENTS_AT_ONCE) theirs.push(event);
-        work++;
+        work += keyUnits(change.name.length);
       });
-      if (++work < SLICE_WORK) continue;
+      work += keyUnits(change.name.length);
+      if (work < SLICE_WORK) continue;
       work = 0;
       yield;
     }

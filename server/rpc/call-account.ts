@@ -88,7 +88,17 @@ export class CallAccount implements CallMemory {
     return method.name === "Range" || method.name === "Txn" ? this.#take(LEAST_SHARE_BYTES) : undefined;
   }
 
-  /** The handler of a unary call begins. Throws if the call is over, or its host has left too much work behind. */
+  /** Runs a handler between `beginHandling` and `endHandling`, for those who can afford a promise more. */
+  async handling<T>(handle: () => T | Promise<T>): Promise<T> {
+    this.beginHandling();
+    try {
+      return await handle();
+    } finally {
+      this.endHandling();
+    }
+  }
+
+  /** The handler begins. Throws if the call is over, or its host has left too much work behind. */
   beginHandling(): void {
     if (this.isClosed) throw new DomainError("canceled");
     if (this.#memory.abandoned.isTooMuchOf(this.#connection.link.host)) throw new DomainError("too-many-requests");

@@ -23,7 +23,7 @@ const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 });
 
 /** A stream with watchers of one key, whose client reads only once it is let. */
-function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
+function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
   const sinks: WatchSink[] = [];
   const state = { isSynced: true, asked: 0, removed: 0 };
   const tallies = new NodeTallies();
@@ -63,7 +63,8 @@ function watchedStream({ watchers = WATCHERS, prevKv = false } = {}) {
   };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
   const stream = new WatchStream(node as unknown as Node, call as never, limits);
-  for (let at = 0; at < watchers; at++) stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv }));
+  for (let at = 0; at < watchers; at++)
+    stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
   return {
     clock: node.clock,
     stream,
@@ -187,4 +188,14 @@ test("the watchers of a client that is gone are removed in many turns, and nothi
   for (const sink of sinks) sink.deliver([EVENT], 2, 2);
   expect(tallies.pendingEvents).toBe(0);
   await expect.poll(() => state.removed).toBe(WATCHERS);
+});
+
+test("notices of progress do not pile up for a client that does not read", async () => {
+  const { clock, sent, read } = watchedStream({ progressNotify: true });
+  clock.advance(100 * 60_000);
+  read();
+  await new Promise(setImmediate);
+  await expect.poll(() => sent.length).toBeGreaterThan(WATCHERS);
+  for (let before = 0; before < sent.length; await new Promise(setImmediate)) before = sent.length;
+  expect(sent.length).toBeLessThan(30 * WATCHERS);
 });

@@ -56,3 +56,12 @@ test.each([
 ])("of %j before a half-close, %j are answered", async (methods, answers) => {
   expect(await halfClosed(...methods)).toEqual(answers);
 });
+
+test("a head with more than a few thousand headers is refused", async () => {
+  const { http1 } = httpServers(strictGuard, (_, response) => void response.end());
+  await once(http1.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void http1.close());
+  const client = connect((http1.address() as AddressInfo).port, "127.0.0.1").on("error", () => undefined);
+  client.write(`GET / HTTP/1.0\r\n${"a:b\r\n".repeat(4200)}\r\n`);
+  expect(String(await once(client, "data"))).toContain(" 431 ");
+});

@@ -13,3 +13,10 @@ test("thousands of requests that come at once are read in their order, and other
   expect(readByThen).toBeGreaterThan(0);
   expect(readByThen).toBeLessThan(100);
 });
+
+test("what waits when the client has gone is not read", async () => {
+  const queue = new RequestQueue<object>({ pause: () => undefined, resume: () => undefined });
+  queue.push({});
+  queue.abandon();
+  expect(await queue[Symbol.asyncIterator]().next()).toMatchObject({ done: true });
+});

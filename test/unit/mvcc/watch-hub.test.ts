@@ -172,3 +172,11 @@ test("finding out that a revision is much work is little work", () => {
   expect(hub.isMuch(changes)).toBe(true);
   expect(looked.size).toBe(2);
 });
+
+test("a few long keys and a few watchers are much work, in many slices", () => {
+  const hub = new WatchHub();
+  for (let at = 0; at < 20; at++) hub.add(watcher(`a${String(at)}`, "z"));
+  const changes = Array.from({ length: 20 }, (_, at) => deletion(String(at).padStart(100_000, "k")));
+  expect(hub.isMuch(changes)).toBe(true);
+  expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
+});
