@@ -9,7 +9,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from "@bufbuild/protobuf";
-import { Client, credentials, type ChannelCredentials, type ServiceError } from "@grpc/grpc-js";
+import { Client, credentials, Metadata, type ChannelCredentials, type ServiceError } from "@grpc/grpc-js";
 import {
   Cluster,
   KV,
@@ -87,12 +87,16 @@ export class EtcdClient {
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: DescMethodServerStreaming<I, O>,
     request: MessageInitShape<I>,
+    headers: Readonly<Record<string, string>> = {},
   ): AsyncGenerator<MessageShape<O>> {
+    const metadata = new Metadata();
+    for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
     const stream = this.#client.makeServerStreamRequest<MessageShape<I>, MessageShape<O>>(
       `/${method.parent.typeName}/${method.name}`,
       (message) => Buffer.from(toBinary(method.input, message)),
       (buffer) => fromBinary(method.output, buffer),
       create(method.input, request),
+      metadata,
     );
     try {
       yield* stream as AsyncIterable<MessageShape<O>>;

@@ -1,0 +1,109 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { ServiceError } from "@grpc/grpc-js";
+import { expect, onTestFinished, test } from "vitest";
+import { Auth, KV, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
+
+const between = (key: string, rangeEnd: string): Request => ({ key: bytes(key), rangeEnd: bytes(rangeEnd) });
+const ALL = between("p/", "p0");
+const KEYS = 30;
+
+const REQUESTS: readonly Request[] = [
+  ALL,
+  ...[1n, 10n, 11n, 29n, 30n, 31n, -1n].map((limit) => ({ ...ALL, limit })),
+  ...[-1n, 3n, 4n, 20n, 99n].map((revision) => ({ ...ALL, revision })),
+  { ...ALL, countOnly: true, limit: 1n },
+  { ...ALL, keysOnly: true },
+  { ...ALL, serializable: true },
+  { key: bytes("p/10") },
+  { key: bytes("none") },
+  between("p/20", "\0"),
+  between("z", "a"),
+];
+
+/** All messages merged, since the contract leaves their sizes open; or the error. */
+async function merged({ client }: ClusterMember, request: Request, headers = {}): Promise<string> {
+  const pieces: RangeResponse[] = [];
+  try {
+    for await (const { rangeResponse } of client.stream(KV.method.rangeStream, request, headers))
+      pieces.push(rangeResponse!);
+  } catch (error) {
+    const { code, details } = error as ServiceError;
+    return `error ${String(code)} ${details}, after ${String(pieces.length)} messages`;
+  }
+  const { header, more, count } = pieces.at(-1)!;
+  const keys = pieces.flatMap(({ kvs }) =>
+    kvs.map((kv) => [Buffer.from(kv.key), kv.modRevision, kv.value.length].join()),
+  );
+  return [header?.revision, more, count, ...keys].join(" ");
+}
+
+/** What Kvorum and etcd 3.7 answer, each in a cluster of its own with thirty keys. */
+function ofBoth(ask: (cluster: Cluster) => Promise<readonly string[]>): Promise<(readonly string[])[]> {
+  return Promise.all(
+    ["source-3.7", "etcd-3.7"].map(async (server) => {
+      const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags: ["--bcrypt-cost=4"] });
+      onTestFinished(() => cluster.destroy());
+      await cluster.start();
+      for (let at = 0; at < KEYS; at++)
+        await cluster.member(0).client.put(`p/${String(at + 10)}`, "x".repeat(100_000), 30_000);
+      return ask(cluster);
+    }),
+  );
+}
+
+test("limits, revisions and ends of a range are streamed as by etcd", async () => {
+  const [ours, theirs] = await ofBoth(async (cluster) => {
+    await cluster.member(0).client.call(KV.method.compact, { revision: 4n });
+    return Promise.all(REQUESTS.map((request) => merged(cluster.member(0), request)));
+  });
+  expect(ours).toEqual(theirs);
+  expect(theirs?.filter((answer) => answer.startsWith("error"))).toHaveLength(2);
+});
+
+test("so is who may read what, also by two ranges that cover the request together", async () => {
+  const [ours, theirs] = await ofBoth(async (cluster) => {
+    const member = cluster.member(0);
+    const { client } = member;
+    for (const name of ["root", "reader"]) {
+      await client.call(Auth.method.userAdd, { name, password: name });
+      await client.call(Auth.method.roleAdd, { name });
+      await client.call(Auth.method.userGrantRole, { user: name, role: name });
+    }
+    for (const { key, rangeEnd } of [between("p/", "p/20"), between("p/20", "p0")])
+      await client.call(Auth.method.roleGrantPermission, { name: "reader", perm: { key: key!, rangeEnd: rangeEnd! } });
+    await client.call(Auth.method.authEnable, {});
+    const { token } = await client.call(Auth.method.authenticate, { name: "reader", password: "reader" }, 30_000);
+    const requests = [
+      ALL,
+      between("p/", "q"),
+      { ...between("p/", "q"), revision: 99n },
+      { ...ALL, minModRevision: 1n },
+    ];
+    const callers = [{}, { token: "abcdefgh.5" }, { token }];
+    return Promise.all(callers.flatMap((headers) => requests.map((request) => merged(member, request, headers))));
+  });
+  expect(ours).toEqual(theirs);
+  expect(theirs?.filter((answer) => !answer.startsWith("error"))).toHaveLength(1);
+});
+
+test("and what a learner says, or a member without a leader", async () => {
+  const [ours, theirs] = await ofBoth(async (cluster) => {
+    const driver = new MembershipDriver(cluster);
+    const [first, second] = [cluster.member(0), await driver.addLearner()];
+    const serializable = { ...ALL, serializable: true };
+    const ofLearner = [await merged(second, ALL), await merged(second, serializable)];
+    await driver.promote(second);
+    await second.kill();
+    await expect.poll(async () => (await first.client.status()).leader, { timeout: 30_000 }).toBe(0n);
+    const alone = [merged(first, serializable), merged(first, serializable, { hasleader: "true" }), merged(first, ALL)];
+    return [...ofLearner, ...(await Promise.all(alone))];
+  });
+  expect(ours).toEqual(theirs);
+  expect(theirs?.filter((answer) => answer.startsWith("error"))).toHaveLength(4);
+});
