@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { CallAccount } from "../rpc/call-account.ts";
+import { headBytes } from "../rpc/head-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { GatewayCall } from "./gateway-call.ts";
@@ -39,7 +41,7 @@ export class Gateway {
     const method = this.#methods.get(pathOf(request));
     if (!method) return sendStatus(response, NOT_FOUND);
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
-    const memory = this.#options.accounts.openCall(request.socket);
+    const memory = this.#accountOf(request);
     const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
@@ -72,11 +74,18 @@ export class Gateway {
       socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
       return;
     }
-    const memory = this.#options.accounts.openCall(request.socket);
+    const memory = this.#accountOf(request);
     const call = new GatewayCall(headersOfWebSocket(request), request.socket, memory, () => void socket.destroy());
     this.#options.guard.run({ name: `WebSocket ${method.path}`, fail: () => connection.close() }, () =>
       this.#converse(method, connection, request.socket, call),
     );
+  }
+
+  /** The head counts here as well as for the connection: a handler holds it after its client has gone. */
+  #accountOf(request: IncomingMessage): CallAccount {
+    const memory = this.#options.accounts.openCall(request.socket);
+    memory.keep(headBytes(request));
+    return memory;
   }
 
   /** The requests in a body. What is read of it moves from the socket's account to the call's. */

@@ -2,14 +2,13 @@ import { createServer, type RequestListener, type Server as HttpServer } from "n
 import type { Socket } from "node:net";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
+import { headBytes } from "../rpc/head-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
 import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpAnswer } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
-/** What a name or a value takes besides its characters. */
-const HEADER_TEXT_BYTES = 48;
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
 /** More are refused: a megabyte of empty headers would take ten times that on the heap, and 100 ms. */
@@ -83,10 +82,11 @@ function withHalfClose(handler: RequestListener): RequestListener {
 /** Input counts from when it is read until its request has been answered. */
 function countBuffers(server: HttpServer, accounts: SocketAccounts): void {
   server.on("connection", (socket: Socket) => accounts.pollHttp1(socket));
-  server.on("request", ({ socket, rawHeaders, url = "" }, response) => {
+  server.on("request", (request, response) => {
+    const { socket } = request;
     // By itself: the end of the request before it clears the socket's count.
     const head = accounts.openCall(socket);
-    head.keep(rawHeaders.reduce((sum, text) => sum + text.length + HEADER_TEXT_BYTES, url.length + UNARY_CALL_BYTES));
+    head.keep(headBytes(request) + UNARY_CALL_BYTES);
     response.once("close", () => {
       head.close();
       accounts.onParsed(socket, Infinity);

@@ -56,6 +56,7 @@ class PlainRequest extends Readable {
   readonly method: string;
   url: string;
   readonly headers: IncomingHttpHeaders;
+  readonly rawHeaders: string[];
   readonly socket: Socket;
   readonly #session: HandledSession;
   readonly #stream: HandledStream;
@@ -71,6 +72,7 @@ class PlainRequest extends Readable {
     this.method = headers.get(":method") ?? "GET";
     this.url = headers.get(":path") ?? "/";
     this.headers = headersOf(headers);
+    this.rawHeaders = headers.fields.flatMap(({ name, value }) => [name, value]);
   }
 
   onData(bytes: Uint8Array, isEnd: boolean): void {
