@@ -11,6 +11,8 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly key: string;
   /** Client URLs of members by which the cluster can be reached; a healthy follower among them is taken. */
   readonly endpoints: readonly string[];
+  /** The volume of a member that does not run, instead of endpoints. */
+  readonly dataDir?: string | undefined;
   /** Where members tell their release. */
   readonly peerPort: number;
   readonly backup: string;
@@ -34,12 +36,14 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       const form = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
       throw new JobError("InvalidArguments", `--key=${key}: the key of this backup has the form ${form}`);
     }
-    if (flags.endpoints.length === 0) throw new JobError("InvalidArguments", "--endpoint: name at least one");
+    if (flags.endpoints.length === 0 && flags.dataDir === undefined)
+      throw new JobError("InvalidArguments", "--endpoint: name at least one");
     const endpoints = flags.endpoints.map((endpoint) => ({ endpoint, peerUrl: peerUrlOf(endpoint, peerPort) }));
     const manifest = await takeBackup({
       place,
       backupUid,
       endpoints,
+      dataFolder: flags.dataDir,
       clusterId,
       isAlone,
       ...(flags.tls && { tls: flags.tls }),

@@ -1,5 +1,5 @@
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
-import type { Manifest } from "../types/manifest.ts";
+import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
 import { JobError } from "./job-error.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { storedManifest } from "./stored-manifest.ts";
@@ -23,7 +23,8 @@ export interface LatestBackup {
 
 /**
  * Finds a cluster's newest backup by the manifests in the store: it knows nothing of EtcdBackups, which another Kubernetes
- * may have had. What has no manifest is no backup, and one that cannot be read is passed over.
+ * may have had. What has no manifest is no backup, and one that cannot be read is passed over. So is the backup of a
+ * volume: its member may have stopped long before it was taken.
  */
 export async function findLatest(
   store: ObjectStore,
@@ -34,7 +35,7 @@ export async function findLatest(
   for await (const { key } of store.list(`${namespace}/${cluster}/`)) {
     const place = placeOfSnapshotKey(key);
     const manifest = place && (await readable(store, key, log));
-    if (!manifest) continue;
+    if (!manifest || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
     const known = newest.get(place.clusterUid);
     if (!known || isLater(manifest, known)) newest.set(place.clusterUid, manifest);
   }

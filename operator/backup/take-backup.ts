@@ -4,7 +4,6 @@ import {
   readSnapshot,
   SnapshotSourceError,
   type ClientTls,
-  type SnapshotSource,
   type SourceEndpoint,
 } from "../etcd/snapshot-source.ts";
 import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layout.ts";
@@ -16,11 +15,11 @@ import type { EncryptionKeys } from "./encryption-keys.ts";
 import { JobError } from "./job-error.ts";
 import type { JobWorld } from "./job-world.ts";
 import { sourceOf, type ObjectStore } from "./object-store.ts";
-import type { SnapshotFacts } from "./snapshot-facts.ts";
 import { spool, type SpooledFile } from "./spool.ts";
 import { requireRoom } from "./require-room.ts";
 import { storedManifest } from "./stored-manifest.ts";
 import { readBack } from "./verify-backup.ts";
+import type { FetchedSnapshot } from "./volume-snapshot.ts";
 
 /** What a pod's disk must have beyond the snapshot itself. */
 const SPARE_BYTES = 64 * 1024 * 1024;
@@ -30,6 +29,8 @@ export interface TakeBackupOptions {
   /** UID of the EtcdBackup: another one of that name may have left its snapshot there. */
   readonly backupUid?: string | undefined;
   readonly endpoints: readonly SourceEndpoint[];
+  /** The volume of a member that does not run: it is read instead of asking anybody. */
+  readonly dataFolder?: string | undefined;
   /** What the members must belong to: a cluster of the same name may be another one by now. */
   readonly clusterId?: HexId | undefined;
   /** Whether members are taken as they are: one that is left over has no quorum behind it. */
@@ -121,16 +122,13 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
   }
 }
 
-interface FetchedSnapshot {
-  readonly source: SnapshotSource;
-  readonly startedAt: Date;
-  readonly spooled: SpooledFile;
-  readonly facts: SnapshotFacts;
-}
-
 /** From the best member that can give one; the next one is asked when it breaks off or arrives damaged. */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
-  const { endpoints, clusterId, isAlone, tls, keyFile, workFolder, world } = options;
+  const { endpoints, dataFolder, clusterId, isAlone, tls, keyFile, workFolder, world } = options;
+  if (dataFolder !== undefined) {
+    const { volumeSnapshot } = await import("./volume-snapshot.ts");
+    return volumeSnapshot(dataFolder, workFolder, world);
+  }
   const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls);
   const stranger = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
   if (stranger) {
@@ -168,7 +166,7 @@ interface ManifestParts {
   readonly place: BackupPlace;
   readonly backupUid: string | undefined;
   readonly key: string;
-  readonly source: SnapshotSource;
+  readonly source: FetchedSnapshot["source"];
   readonly checked: CheckedSnapshot;
   readonly encryptedFor: string | undefined;
   readonly parts: number;
@@ -187,6 +185,7 @@ function manifestOf({ place, backupUid, key, source, checked, encryptedFor, part
     clusterID: source.clusterId,
     memberID: source.memberId,
     endpoint: source.endpoint,
+    ...(source.logTrouble !== undefined && { logTrouble: source.logTrouble }),
     revision: facts.revision,
     compactRevision: facts.compactRevision,
     hashKV: facts.hashKv,

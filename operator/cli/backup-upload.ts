@@ -17,7 +17,8 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .command("backup-upload")
     .description("take a snapshot from a healthy follower, store it, read it back, and write its manifest");
   addStoreFlags(command)
-    .requiredOption("--endpoint <urls>", "client URLs of members with commas between")
+    .option("--endpoint <urls>", "client URLs of members with commas between", "")
+    .option("--data-dir <folder>", "instead of these: the volume of a member that does not run")
     .requiredOption("--backup <name>", "name of the EtcdBackup")
     .option("--backup-uid <uid>", "its uid: what another one of that name has stored is not taken for its own")
     .requiredOption("--cluster-uid <uid>", "uid of the EtcdCluster")

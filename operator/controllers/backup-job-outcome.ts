@@ -26,6 +26,7 @@ export function jobOutcome(
   pods: readonly StoredPod[],
   nowMs: number,
   refusal?: string,
+  beginLimitMs = BEGIN_LIMIT_MS,
 ): JobOutcome {
   if (!job) return { kind: "Missing" };
   if (job.metadata.deletionTimestamp !== undefined) return { kind: "Terminating" };
@@ -39,7 +40,7 @@ export function jobOutcome(
   if (failed) return failedOutcome(job, tries, failed, nowMs);
   const hopeless = tries.find(({ trouble }) => trouble && needsPerson(trouble.reason));
   if (hopeless?.trouble) return { kind: "Failed", endedMs: nowMs, isOver: false, ...hopeless.trouble };
-  return running(job, tries, nowMs, refusal);
+  return running(job, tries, nowMs, refusal, beginLimitMs);
 }
 
 interface JobCondition {
@@ -84,13 +85,14 @@ function running(
   tries: readonly Try[],
   nowMs: number,
   refusal: string | undefined,
+  beginLimitMs: number,
 ): JobOutcome {
   const refused = refusal === undefined ? undefined : refusedPod(metadata.name, refusal);
   const trouble = tries.findLast((each) => each.trouble !== undefined)?.trouble ?? refused;
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const hasBegun = tries.some((each) => each.hasBegun);
-  if (!hasBegun && nowMs - createdMs >= BEGIN_LIMIT_MS) {
-    const waited = `no pod of the Job ${metadata.name} could begin within 30 minutes`;
+  if (!hasBegun && nowMs - createdMs >= beginLimitMs) {
+    const waited = `no pod of the Job ${metadata.name} could begin within ${String(beginLimitMs / 60_000)} minutes`;
     const message = trouble ? `${waited}: ${trouble.message}` : waited;
     const reason = trouble?.reason ?? "JobNotStarted";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };

@@ -3,29 +3,50 @@ import type { DeletionObservation } from "../plan/backup-deletion.ts";
 import { backupSource } from "../plan/backup-source.ts";
 import type { BackupObservation } from "../plan/backup-step.ts";
 import type { JobOutcome } from "../plan/job-outcome.ts";
+import { volumeSource, type MemberVolume } from "../plan/volume-source.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
-import { backupJobName, type BackupJobPurpose } from "../types/names.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose } from "../types/names.ts";
 import { BY_BACKUP } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
+import { clusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { observeJob } from "./observe-job.ts";
+
+/** A cluster is down while its volumes are read. Kubernetes takes six minutes to take a volume from a node that is gone. */
+const VOLUME_BEGIN_LIMIT_MS = 600_000;
 
 type Caches = Pick<ControllerWorld, "informers">;
 type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
 /** Everything that a decision about a backup rests on, from the caches. */
 export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
-  const { clusterRef, member } = backup.spec;
+  const { clusterRef, member, fromVolume } = backup.spec;
   const { name } = clusterRef;
   const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
+  const store = storeOf(world, backup);
   return {
     nowMs: world.clock.unixMs(),
     backup,
-    source: backupSource(name, cluster, member),
-    hasStore: storeOf(world, backup) !== undefined,
+    source:
+      fromVolume === true
+        ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
+        : backupSource(name, cluster, member),
+    hasStore: store !== undefined,
+    isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
     upload: await outcomeOf(world, backup, "upload"),
   };
+}
+
+function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, member: string): MemberVolume {
+  if (!cluster) return { member, claim: undefined, hasPod: false };
+  const { pods, claims } = clusterObjects(informers, cluster);
+  const ordinal = ordinalOfPod(cluster.metadata.name, member);
+  const { metadata } = claims.find((each) => each.ordinal === ordinal)?.claim ?? {};
+  const isOurs = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
+  const claim = isOurs && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
+  return { member, claim, hasPod: pods.some((each) => each.ordinal === ordinal) };
 }
 
 /** Everything that a decision about the deletion of a backup rests on. */
@@ -67,5 +88,6 @@ export function isJobOf(job: StoredJob, { metadata: { uid } }: EtcdBackup): bool
 
 function outcomeOf(world: Looking, backup: EtcdBackup, purpose: BackupJobPurpose): Promise<JobOutcome> {
   const pods = world.informers.pods.byIndex(BY_BACKUP, keyOf(backup));
-  return observeJob(world, jobOf(world, backup, purpose), pods);
+  const isOnVolume = purpose === "upload" && backup.spec.fromVolume === true;
+  return observeJob(world, jobOf(world, backup, purpose), pods, isOnVolume ? VOLUME_BEGIN_LIMIT_MS : undefined);
 }

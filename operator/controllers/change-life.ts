@@ -40,7 +40,11 @@ export async function changeLife(
 }
 
 /** Where another restore has not come to its end, its data are in the place of the former ones: there is no way back. */
-function begun(world: ControllerWorld, cluster: EtcdCluster, { survivor }: BeginReplacement): EtcdClusterStatus {
+function begun(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  { survivor, volumes }: BeginReplacement,
+): EtcdClusterStatus {
   const source = survivor === undefined ? ofRestore(world, cluster) : ofSurvivor(world, cluster, survivor);
   const { clusterID, seed: _seed, life, restoring, ...kept } = cluster.status ?? {};
   if (!source) throw new StepError("nobody asks for other data any more");
@@ -53,6 +57,7 @@ function begun(world: ControllerWorld, cluster: EtcdCluster, { survivor }: Begin
     life: lifeAfter(cluster.metadata.uid, source.restoreUID),
     restoring: {
       ...source,
+      ...(volumes && { volumes }),
       startedAt: timestamp(world.clock.unixMs()),
       ...(!restoring && former),
     },

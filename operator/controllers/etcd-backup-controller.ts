@@ -1,5 +1,6 @@
 import { failpoint } from "../config/failpoint.ts";
 import { backupKind } from "../kube/kvorum-kinds.ts";
+import { keyText } from "../kube/object-key.ts";
 import { patchStatus } from "../kube/patch-status.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
 import type { WorkResult } from "../kube/work-queue.ts";
@@ -13,7 +14,9 @@ import {
 } from "../plan/backup-status.ts";
 import { backupStep, type BackupStep } from "../plan/backup-step.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../types/etcd-backup.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../types/event-reason.ts";
+import { saysUnreadable } from "../types/job-error-code.ts";
 import { backupJobName, FINALIZERS } from "../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
@@ -83,6 +86,7 @@ export class EtcdBackupController {
         const written = await this.#write(backup, failedStatus(backup, step, nowMs));
         await failpoint("after-record-backup");
         this.#emit(written, "BackupFailed", step.message);
+        if (saysUnreadable(step.reason)) this.#tellCluster(written, step.message);
         return undefined;
       }
     }
@@ -90,7 +94,7 @@ export class EtcdBackupController {
 
   async #createJob(
     backup: EtcdBackup,
-    { key, clusterUid, clusterId, endpoints, isAlone }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
+    { key, clusterUid, clusterId, endpoints, isAlone, claim }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
   ): Promise<WorkResult | undefined> {
     const { name, uid: backupUid } = backup.metadata;
     try {
@@ -104,6 +108,7 @@ export class EtcdBackupController {
         clusterUid,
         clusterId,
         isAlone,
+        ...(claim !== undefined && { claim }),
       } as const;
       await createBackupJob(this.#world, backup, task);
     } catch (error) {
@@ -122,7 +127,14 @@ export class EtcdBackupController {
     return patchStatus(client, backupKind, backup, status, informers.backups);
   }
 
-  #emit(regarding: EtcdBackup, reason: EventReason, note: string): void {
+  /** Whoever follows a recovery looks at the cluster, not at its backups. */
+  #tellCluster({ metadata: { name, namespace }, spec }: EtcdBackup, why: string): void {
+    const regarding = this.#world.informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }));
+    const note = `the volume of ${spec.member ?? ""} gets no backup (EtcdBackup ${name}): ${why}`;
+    if (regarding) this.#emit(regarding, "VolumeNotBackedUp", note);
+  }
+
+  #emit(regarding: EtcdBackup | EtcdCluster, reason: EventReason, note: string): void {
     const { type } = EVENT_REASONS[reason];
     this.#world.events.emit({ regarding, type, reason, action: "TakeBackup", note });
   }

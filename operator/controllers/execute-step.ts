@@ -78,7 +78,7 @@ export async function executeStep(
       await failpoint("after-final-backup");
       return DONE;
     case "BackUpSurvivor":
-      await requestBackup(world, survivorBackup(cluster, step.ordinal));
+      await requestBackup(world, survivorBackup(cluster, step.ordinal, step.fromVolume));
       await failpoint("after-back-up-survivor");
       return DONE;
   }

@@ -12,11 +12,12 @@ export async function observeJob(
   { client, clock }: Pick<ControllerWorld, "client" | "clock">,
   job: StoredJob | undefined,
   pods: readonly StoredPod[],
+  beginLimitMs?: number,
 ): Promise<JobOutcome> {
   const nowMs = clock.unixMs();
   const isLate = job && nowMs - Date.parse(job.metadata.creationTimestamp ?? "") >= POD_EXPECTED_MS;
   const hasPod = pods.some(({ metadata }) => metadata.ownerReferences?.some(({ uid }) => uid === job?.metadata.uid));
   const isOver = job?.status?.conditions?.some(({ status }) => status === "True") === true;
   const refusal = isLate && !hasPod && !isOver ? await creationFailure(client, "Job", job.metadata) : undefined;
-  return jobOutcome(job, pods, nowMs, refusal);
+  return jobOutcome(job, pods, nowMs, refusal, beginLimitMs);
 }

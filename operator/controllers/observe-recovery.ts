@@ -2,8 +2,10 @@ import { keyText } from "../kube/object-key.ts";
 import type { Recovery, SurvivorBackup } from "../plan/observation.ts";
 import { recoveryId } from "../resources/recovery-id.ts";
 import { survivorBackup } from "../resources/requested-backup.ts";
+import { findCondition } from "../types/condition.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { saysUnreadable } from "../types/job-error-code.ts";
 import { podName } from "../types/names.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
@@ -20,16 +22,23 @@ export function observeRecovery(
     const backup = backupOfSurvivor(world, cluster, ordinal);
     return backup ? [observedBackup(cluster, ordinal, backup)] : [];
   });
-  return { member: recovery.member, isCurrent: recoveryId(cluster) !== undefined, backups };
+  const id = recoveryId(cluster);
+  const { recoveryID, volumes: unread = [] } = cluster.status?.restoring ?? {};
+  const volumes = (id !== undefined && recoveryID === id ? unread : []).map((ordinal) => {
+    const backup = backupOfSurvivor(world, cluster, ordinal, true);
+    return { ordinal, backup: backup && observedBackup(cluster, ordinal, backup) };
+  });
+  return { member: recovery.member, isCurrent: id !== undefined, backups, volumes };
 }
 
-/** The EtcdBackup that the current recovery has of that member. */
+/** The EtcdBackup that the current recovery has of that member, or of its volume. */
 export function backupOfSurvivor(
   { informers }: ControllerWorld,
   cluster: EtcdCluster,
   ordinal: number,
+  fromVolume = false,
 ): EtcdBackup | undefined {
-  const wanted = survivorBackup(cluster, ordinal);
+  const wanted = survivorBackup(cluster, ordinal, fromVolume);
   return wanted && informers.backups.get(keyText(wanted.metadata));
 }
 
@@ -38,5 +47,7 @@ function observedBackup(cluster: EtcdCluster, ordinal: number, { metadata, spec,
   const known = { ordinal, name: metadata.name, revision };
   if (spec.member !== podName(cluster.metadata.name, ordinal))
     return { ...known, state: "Failed", message: "it is not a backup of that member" };
+  if (phase === "Failed" && saysUnreadable(findCondition(status?.conditions, "Failed")?.reason))
+    return { ...known, state: "Unreadable", message };
   return { ...known, state: phase === "Verified" || phase === "Failed" ? phase : "Pending", message };
 }

@@ -61,8 +61,14 @@ function nothingYet(schedules: readonly EtcdBackupSchedule[]): string {
   return `${none}: write an EtcdBackupSchedule or an EtcdBackup`;
 }
 
-function successOf({ metadata: { name }, status }: EtcdBackup): readonly { atMs: number; lastBackup: LastBackup }[] {
+/** The backup of a volume is none: its member may have stopped long before. */
+function successOf({
+  metadata: { name },
+  spec,
+  status,
+}: EtcdBackup): readonly { atMs: number; lastBackup: LastBackup }[] {
   const { phase, completedAt, revision } = status ?? {};
+  if (spec.fromVolume === true) return [];
   if ((phase !== "Completed" && phase !== "Verified") || completedAt === undefined || revision === undefined) return [];
   return [{ atMs: Date.parse(completedAt), lastBackup: { name, revision, time: completedAt } }];
 }

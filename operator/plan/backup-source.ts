@@ -15,6 +15,8 @@ export type BackupSource =
       readonly endpoints: readonly string[];
       /** Whether it is to be that member, whatever state it is in. */
       readonly isAlone: boolean;
+      /** The claim that is read instead of asking a member. */
+      readonly claim?: string;
     }
   | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
 

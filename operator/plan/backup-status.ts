@@ -78,7 +78,8 @@ export function failedStatus(
 
 /** A backup that is stored; its Job has read it back before it said so. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
-  const { revision, sizeBytes, uri } = result;
+  const { revision, sizeBytes, uri, logTrouble } = result;
+  const lack = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
   const stored = `revision ${String(revision)}, ${String(sizeBytes)} bytes, is stored as ${uri}`;
   const updates: readonly Update[] = [
     { type: "Complete", status: "True", reason: "BackupCompleted", message: stored },
@@ -101,15 +102,15 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     startedAt: wholeSeconds(result.startedAt),
     completedAt: wholeSeconds(result.completedAt),
     verifiedAt: wholeSeconds(result.verifiedAt),
-    message: `${stored}; it was read back and is intact`,
+    message: `${stored}; it was read back and is intact${lack}`,
   };
   return withConditions(backup, part, updates, nowMs);
 }
 
 /** The pod behind a client URL; the URL itself if it is none of the cluster's. */
-function memberOf({ metadata: { namespace }, spec: { clusterRef } }: EtcdBackup, endpoint: string): string {
+function memberOf({ metadata: { namespace }, spec: { clusterRef, member } }: EtcdBackup, endpoint: string): string {
   const ordinal = ordinalOfPeerUrl({ name: clusterRef.name, namespace }, endpoint);
-  return ordinal === undefined ? endpoint : podName(clusterRef.name, ordinal);
+  return ordinal === undefined ? (member ?? endpoint) : podName(clusterRef.name, ordinal);
 }
 
 function wholeSeconds(time: string): string {

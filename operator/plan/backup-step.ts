@@ -16,6 +16,8 @@ export interface BackupObservation {
   readonly backup: EtcdBackup;
   readonly source: BackupSource;
   readonly hasStore: boolean;
+  /** Whether the store is a claim, which may keep a pod from beginning as well as a member's does. */
+  readonly isStoreOnVolume?: boolean;
   readonly upload: JobOutcome;
 }
 
@@ -32,6 +34,7 @@ export type BackupStep =
       readonly clusterId: string;
       readonly endpoints: readonly string[];
       readonly isAlone: boolean;
+      readonly claim?: string;
     }
   | { readonly kind: "Follow"; readonly trouble?: JobTrouble }
   /** The Job succeeded and nobody can read any more what it came to: another one says it again. */
@@ -56,6 +59,8 @@ export function backupStep(observation: BackupObservation): BackupStep {
     case "Pending":
     case undefined:
   }
+  const failure = backup.spec.fromVolume === true ? volumeFailure(observation) : undefined;
+  if (failure) return { kind: "Fail", ...failure };
   switch (upload.kind) {
     case "Missing":
       return backup.status?.phase === "Running" ? lost(observation) : begin(observation);
@@ -73,6 +78,14 @@ export function backupStep(observation: BackupObservation): BackupStep {
   }
 }
 
+/** A volume is not waited for: the Job would come between a member and its claim at some later time. */
+function volumeFailure({ source, upload, isStoreOnVolume }: BackupObservation): JobTrouble | undefined {
+  if (upload.kind === "Succeeded") return undefined;
+  if (source.kind === "Unavailable") return { reason: source.reason, message: source.message };
+  const isStuck = upload.kind === "Failed" && (upload.reason === "Unschedulable" || upload.reason === "JobNotStarted");
+  return isStuck && isStoreOnVolume !== true ? { reason: "VolumeUnreachable", message: upload.message } : undefined;
+}
+
 function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
   const { name, namespace } = backup.metadata;
   const { clusterRef, storeRef } = backup.spec;
@@ -83,14 +96,14 @@ function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
   if (source.kind === "Unavailable") {
     return { kind: "Wait", reason: source.reason, message: `the backup has to wait: ${source.message}` };
   }
-  const { clusterUid, clusterId, member, endpoints, isAlone } = source;
+  const { clusterUid, clusterId, member, endpoints, isAlone, claim } = source;
   const key = snapshotKey({ namespace, cluster: clusterRef.name, clusterUid, backup: name });
   const { status } = backup;
   // A cluster that was made anew under the old name is another one.
   if (status?.key !== key || status.clusterUID !== clusterUid) {
     return { kind: "Latch", latch: { key, clusterUID: clusterUid, clusterID: clusterId, member } };
   }
-  return { kind: "CreateJob", key, clusterUid, clusterId, endpoints, isAlone };
+  return { kind: "CreateJob", key, clusterUid, clusterId, endpoints, isAlone, ...(claim !== undefined && { claim }) };
 }
 
 /** A Job may be repeated without harm: what the first one has stored is found and told again. */
@@ -109,6 +122,8 @@ function lost({ backup }: BackupObservation): BackupStep {
 function ended({ backup, upload, nowMs }: BackupObservation): BackupStep {
   const { phase, completedAt, conditions } = backup.status ?? {};
   if (upload.kind === "Missing" || upload.kind === "Terminating") return { kind: "None" };
+  // A claim cannot go while there is a pod that has had it.
+  if (backup.spec.fromVolume === true) return { kind: "DeleteJob" };
   if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isOver)) return { kind: "DeleteJob" };
   const failedAt = findCondition(conditions, "Failed")?.lastTransitionTime;
   const isFailed = phase === "Failed";

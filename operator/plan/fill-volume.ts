@@ -1,5 +1,6 @@
 import { needsPerson } from "../types/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../types/names.ts";
+import { backUpVolumes } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operation, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import { claimAt, podAt } from "./member-pod.ts";
@@ -29,6 +30,12 @@ export function fillVolume(observation: Observation): Decision | undefined {
       observation,
       `${pods.map(({ name }) => name).join(", ")} still to stop${fencingAdvice(observation)}`,
     );
+  return backUpVolumes(observation) ?? fill(observation, filling);
+}
+
+/** With no pod left. */
+function fill(observation: Observation, filling: Filling): Decision {
+  const claim = claimAt(observation, 0);
   if (claim?.terminating === true && filling.job.kind !== "Missing") return clearAway(observation, filling);
   if (claim?.terminating === true)
     return pending(observation, `${nameOf(observation)} is being deleted, and made anew`);

@@ -45,13 +45,16 @@ export interface Recovery {
   /** Whether the request is about the outage that the cluster is in now. */
   readonly isCurrent: boolean;
   readonly backups: readonly SurvivorBackup[];
+  /** Once it has begun: the volumes whose members did not run then. */
+  readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
 }
 
 /** The EtcdBackup that a recovery has asked for of one member. */
 export interface SurvivorBackup {
   readonly ordinal: number;
   readonly name: string;
-  readonly state: "Pending" | "Verified" | "Failed";
+  /** Unreadable: it has failed, because nothing can be had of its volume. */
+  readonly state: "Pending" | "Verified" | "Failed" | "Unreadable";
   /** 0 until it is stored. */
   readonly revision: number;
   readonly message: string;

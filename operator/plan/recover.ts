@@ -1,4 +1,5 @@
 import { podName } from "../types/names.ts";
+import { unreadVolumes } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operation, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import { complaint } from "./member-pod.ts";
@@ -11,8 +12,8 @@ const STARTING_LIMIT_MS = 120_000;
 
 /**
  * Rebuilds the cluster from the member that `spec.recovery` names, where `course` could only wait for a quorum. The operator never
- * does so unasked: only a person knows that the others are gone. Every survivor is backed up, then `replaceData` restores the
- * named one's backup in place.
+ * does so unasked: only a person knows that the others are gone. Every survivor is backed up, then `replaceData` stops all pods,
+ * backs up the volumes of the others, and restores the named one's backup in place.
  */
 export function recover(observation: Observation, course: Decision): Decision {
   const { recovery, cluster } = observation;
@@ -46,7 +47,7 @@ function backUp(observation: Observation, { backups }: Recovery): Decision | und
       };
     if (backup.state === "Pending")
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
-    if (backup.state === "Failed")
+    if (backup.state !== "Verified")
       return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${again}`);
     // The quorum was back between two looks.
     if (backup.revision < process.revision)
@@ -69,7 +70,9 @@ function awaitStarting({ pods, latched, nowMs }: Observation): Decision | undefi
 function begin(observation: Observation, { name, ordinal, process }: Survivor): Decision {
   const message = `the cluster is rebuilt from revision ${String(process.revision)} of ${name}: all pods are stopped first`;
   const founding = operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
-  return act({ kind: "BeginReplacement", survivor: ordinal }, "Recovering", message, founding);
+  const volumes = unreadVolumes(observation);
+  const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;
+  return act(step, "Recovering", message, founding);
 }
 
 function blocked({ latched }: Observation, why: string): Decision {

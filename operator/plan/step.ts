@@ -72,6 +72,8 @@ export interface ScaleStatefulSet {
 export interface BackUpSurvivor {
   readonly kind: "BackUpSurvivor";
   readonly ordinal: number;
+  /** The member does not run, and its volume is read. */
+  readonly fromVolume?: true;
 }
 
 /**
@@ -82,6 +84,8 @@ export interface BeginReplacement {
   readonly kind: "BeginReplacement";
   /** In a recovery: the ordinal whose backup is restored. */
   readonly survivor?: number;
+  /** In a recovery: the ordinals whose volumes are backed up when all pods have stopped. */
+  readonly volumes?: readonly number[];
 }
 
 /** Write the former life and the former id back: the volumes are as they were. */

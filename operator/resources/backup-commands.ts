@@ -34,6 +34,8 @@ export type BackupTask =
       readonly clusterId: string;
       /** Whether the member is to be taken as it is: the others may be gone. */
       readonly isAlone?: boolean;
+      /** The claim that is read instead of asking a member. */
+      readonly claim?: string;
     }
   /** Reads a stored snapshot to its end and compares it with its manifest. */
   | ({ readonly purpose: "verify" } & StoredSnapshot)
@@ -98,7 +100,7 @@ function taskArguments(task: BackupTask): readonly string[] {
   switch (task.purpose) {
     case "upload":
       return [
-        `--endpoint=${task.endpoint}`,
+        task.claim === undefined ? `--endpoint=${task.endpoint}` : `--data-dir=${DATA_FOLDER}`,
         `--backup=${task.backup}`,
         `--backup-uid=${task.backupUid}`,
         `--cluster-uid=${task.clusterUid}`,

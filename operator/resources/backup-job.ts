@@ -2,11 +2,12 @@ import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import { backupJobName, FIELD_MANAGER, LABELS } from "../types/names.ts";
-import { backupCommand, type BackupTask } from "./backup-commands.ts";
+import { backupCommand, DATA_FOLDER, type BackupTask } from "./backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume } from "./certificate-volume.ts";
 import { TLS_FOLDER } from "./tls-mode.ts";
 import { jobLimits } from "./job-limits.ts";
 import type { Job, Labels } from "./kubernetes-objects.ts";
+import { DATA_VOLUME } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
 import { snapshotAccess, storeAccess, type StoreAccess } from "./store-access.ts";
 import { storeJobPod, type StoreWork } from "./store-job-pod.ts";
@@ -58,12 +59,25 @@ function workOf({ backup, store, task, cluster }: BackupWork): StoreWork {
     task.purpose === "delete"
       ? storeAccess(store, "Write")
       : snapshotAccess(store, task.purpose === "verify" ? "Read" : "Write");
+  if (task.purpose === "upload" && task.claim !== undefined) {
+    const command = backupCommand(task, access);
+    return { name: task.purpose, command, access: withClaim(access, task.claim), ...(cluster && { cluster }) };
+  }
   const isSecure = task.purpose === "upload" && task.endpoint.startsWith("https:");
   return {
     name: task.purpose,
     command: [...backupCommand(task, access), ...(isSecure ? [`--tls-folder=${TLS_FOLDER}`] : [])],
     access: isSecure ? withCertificate(access, backup.spec.clusterRef.name) : access,
     ...(cluster && { cluster }),
+  };
+}
+
+function withClaim(access: StoreAccess, claimName: string): StoreAccess {
+  return {
+    ...access,
+    // The claim itself is not marked read-only: a file system whose node went down has a journal to replay when it is mounted.
+    volumes: [...access.volumes, { name: DATA_VOLUME, persistentVolumeClaim: { claimName } }],
+    volumeMounts: [...access.volumeMounts, { name: DATA_VOLUME, mountPath: DATA_FOLDER, readOnly: true }],
   };
 }
 

@@ -53,8 +53,8 @@ export function finalBackup({ metadata, spec }: EtcdCluster): RequestedBackup | 
   };
 }
 
-/** The backup of one survivor; undefined unless a recovery is asked for. It stays until a person deletes it. */
-export function survivorBackup(cluster: EtcdCluster, ordinal: number): RequestedBackup | undefined {
+/** The backup of one survivor, or of its volume; undefined unless a recovery is asked for. It stays until a person deletes it. */
+export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume = false): RequestedBackup | undefined {
   const { name, namespace, uid } = cluster.metadata;
   const { recovery } = cluster.spec;
   const id = recoveryId(cluster);
@@ -62,8 +62,14 @@ export function survivorBackup(cluster: EtcdCluster, ordinal: number): Requested
   const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
   const member = podName(name, ordinal);
   return {
-    ...requested(survivorBackupName(name, id, ordinal), namespace, { labels }),
-    spec: { clusterRef: { name }, member, storeRef: recovery.storeRef, deletionPolicy: "Retain" },
+    ...requested(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
+    spec: {
+      clusterRef: { name },
+      member,
+      ...(fromVolume && { fromVolume }),
+      storeRef: recovery.storeRef,
+      deletionPolicy: "Retain",
+    },
   };
 }
 

@@ -8,8 +8,8 @@ export const CLUSTER_REASONS = {
   QuorumLost: "no majority of the voters is healthy",
   SurvivorFound: "the quorum is lost, and there is a member that has its data",
   NoSurvivor: "the quorum is lost, and no member says what it has",
-  Recovering: "spec.recovery names a survivor, and every survivor is backed up first",
-  RecoveryBlocked: "what spec.recovery asks for cannot be done; nothing was stopped",
+  Recovering: "spec.recovery names a survivor, and every member and volume is backed up first",
+  RecoveryBlocked: "what spec.recovery asks for cannot be done; no data were changed",
   QuorumHealthy: "a majority of the voters is healthy",
   LoginRequired:
     "authentication is on, and the operator has no login: it can change nothing until spec.tls gives it one",

@@ -24,6 +24,11 @@ export const ETCD_BACKUP_SPEC = {
       minLength: 1,
       maxLength: 63,
     },
+    fromVolume: {
+      type: "boolean",
+      description:
+        "Read the volume of that member instead of asking it. The backup fails if the member has a pod: hibernate the cluster first. A recovery takes such backups by itself.",
+    },
     storeRef: referenceTo("The EtcdBackupStore that the backup goes to."),
     deletionPolicy: {
       type: "string",
@@ -38,6 +43,14 @@ export const ETCD_BACKUP_SPEC = {
       rule: "self.clusterRef == oldSelf.clusterRef && self.storeRef == oldSelf.storeRef && has(self.member) == has(oldSelf.member) && (!has(self.member) || self.member == oldSelf.member)",
       message:
         "clusterRef, storeRef and member of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup",
+    },
+    {
+      rule: "(has(self.fromVolume) && self.fromVolume) == (has(oldSelf.fromVolume) && oldSelf.fromVolume)",
+      message: "fromVolume of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup",
+    },
+    {
+      rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)",
+      message: "fromVolume needs to know whose volume it is: write the name of a pod into member",
     },
   ],
 } as const satisfies Schema;

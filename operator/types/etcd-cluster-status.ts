@@ -31,6 +31,13 @@ const RESTORING = {
   properties: {
     restoreUID: text("UID of the EtcdRestore; for a recovery, a name that is used only once."),
     recoveryID: text("Digest of the spec.recovery that asked for it, if one did."),
+    volumes: {
+      type: "array",
+      description: "In a recovery: the ordinals of the members that did not run. Their volumes are backed up first.",
+      maxItems: 32,
+      items: counter("An ordinal."),
+      "x-kubernetes-list-type": "atomic",
+    },
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
     key: text("Its key in the store."),
     sha256: text("Checksum of its bytes."),

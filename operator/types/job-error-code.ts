@@ -18,6 +18,10 @@ const JOB_ERRORS = {
   KeyNotFound: "NeedsPerson",
   /** A volume that holds something already. */
   VolumeOccupied: "NeedsPerson",
+  /** A member's volume that a backup is to read, and that holds no data. */
+  VolumeEmpty: "NeedsPerson",
+  /** One whose data are damaged. */
+  VolumeUnreadable: "NeedsPerson",
   /** A disk of the pod that is too small. */
   NoSpace: "NeedsPerson",
   InvalidArguments: "NeedsPerson",
@@ -35,6 +39,11 @@ export function mayPass(code: JobErrorCode): boolean {
 /** Whether a reason is that of a Job which fails again and again until a person changes something. */
 export function needsPerson(reason: string): boolean {
   return Object.hasOwn(JOB_ERRORS, reason) && !mayPass(reason as JobErrorCode);
+}
+
+/** Whether a backup that has failed with that reason says that nothing can be had of its volume. */
+export function saysUnreadable(reason: string | undefined): boolean {
+  return reason === "VolumeEmpty" || reason === "VolumeUnreadable" || reason === "VolumeUnreachable";
 }
 
 /** Whether a Job that fails with that reason has left the volume that it was to fill as it was. */

@@ -3,6 +3,9 @@ import type { HexId } from "./hex-id.ts";
 /** What we write; a higher number means that a newer release wrote it. */
 export const MANIFEST_FORMAT = 1;
 
+/** What `endpoint` begins with if the snapshot was read from the volume of a member that did not run. */
+export const VOLUME_SCHEME = "file://";
+
 /**
  * What is known of a backup, as JSON beside its snapshot. It is written last, after the stored snapshot was read back and
  * found intact: a backup without a manifest does not exist. What it says of the data comes from the data.
@@ -19,6 +22,8 @@ export interface Manifest {
   /** The member that the snapshot was taken from. */
   readonly memberID: HexId;
   readonly endpoint: string;
+  /** Of a volume: why the last writes of its member may be missing. */
+  readonly logTrouble?: string;
   readonly revision: number;
   /** -1 if the store was never compacted. */
   readonly compactRevision: number;
@@ -30,7 +35,7 @@ export interface Manifest {
   readonly raftIndex: number;
   readonly storageVersion: string;
   readonly etcdVersion: string;
-  /** Kvorum's release; empty if etcd itself was backed up. */
+  /** Kvorum's release; empty if etcd itself was backed up, or a volume. */
   readonly serverVersion: string;
   /** Within the store, as a restore takes it. */
   readonly key: string;
@@ -72,7 +77,7 @@ const TEXTS = [
   "completedAt",
   "verifiedAt",
 ] as const;
-const OPTIONAL_TEXTS = ["backupUID", "encryptedFor"] as const;
+const OPTIONAL_TEXTS = ["backupUID", "encryptedFor", "logTrouble"] as const;
 const COUNTERS = [
   "revision",
   "compactRevision",

@@ -220,7 +220,7 @@ export function finalBackupName(cluster: string, clusterUid: string): string {
   return `${cluster.slice(0, 41).replace(/(?<!-)-+$/, "")}-final-${clusterUid.replaceAll("-", "").slice(0, 8)}`;
 }
 
-/** Name of the backup that a recovery takes of one survivor. */
-export function survivorBackupName(cluster: string, recoveryId: string, ordinal: number): string {
-  return `${cluster.slice(0, 35).replace(/(?<!-)-+$/, "")}-recovery-${recoveryId}-${String(ordinal)}`;
+/** Name of the backup that a recovery takes of one survivor, or of one volume. */
+export function survivorBackupName(cluster: string, recoveryId: string, ordinal: number, fromVolume = false): string {
+  return `${cluster.slice(0, 35).replace(/(?<!-)-+$/, "")}-recovery-${recoveryId}-${fromVolume ? "v" : ""}${String(ordinal)}`;
 }

@@ -26,6 +26,7 @@ import {
   killedWhileScalingUp,
 } from "./scenarios/operator-killed.ts";
 import { pause } from "./scenarios/pause.ts";
+import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { restoreInPlace } from "./scenarios/restore-in-place.ts";
 import { rollOut } from "./scenarios/roll-out.ts";
@@ -58,6 +59,7 @@ export const ALL: readonly Scenario[] = [
   deletePod,
   loseDisk,
   loseTheQuorum,
+  recoverBesideACrash,
   deleteAllPods,
   rollOut,
   changeRelease,

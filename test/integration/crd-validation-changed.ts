@@ -88,6 +88,12 @@ export const CHANGED: readonly ChangedRow[] = [
     "server.quotaBackendBytes must be at most half of storage.size",
   ),
   row("a backup of another cluster", backup({}, "b1"), { spec: { clusterRef: { name: "y" } } }, BACKUP),
+  row(
+    "a backup that turns to the volume",
+    backup({ member: "x-1" }, "b3"),
+    { spec: { fromVolume: true } },
+    "fromVolume of an EtcdBackup cannot change",
+  ),
   row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP),
   row(
     "another bucket",

@@ -209,6 +209,7 @@ const BACKUPS: readonly InvalidRow[] = [
     backup({}, "b".repeat(57)),
     "the name of an EtcdBackup must have at most 56 characters",
   ),
+  row("a backup of nobody's volume", backup({ fromVolume: true }), "fromVolume needs to know whose volume it is"),
   row("a delta backup", backup({ type: "Delta" }), 'unknown field "spec.type"'),
 ];
 

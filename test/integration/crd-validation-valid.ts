@@ -93,6 +93,7 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "a/b.db", sha256: "0".repeat(64) } } }, "restored"),
   ],
   ["a backup", backup()],
+  ["a backup of a volume", backup({ member: "x-1", fromVolume: true }, "b-volume")],
   ["a backup that goes with its object", backup({ deletionPolicy: "Delete" }, "b-delete")],
   ...["*/5 * * * *", "0 3 * * MON-FRI", "15,45 0-6/2 1,15 jan *", "59 23 31 12 7", "@daily", "@hourly"].map(cron),
   [

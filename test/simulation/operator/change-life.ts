@@ -1,13 +1,14 @@
 import type { ReplacingStep } from "../../../operator/controllers/change-life.ts";
 import { lifeOf } from "./raft-model.ts";
-import { RECOVERED_LIFE } from "./recovery-model.ts";
+import { RECOVERED_LIFE, wantVolumes } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import { type OtherLife, type World, slotAt } from "./world.ts";
 
 /** What a step between two lives writes into the status, having read it in `cached`. */
-export function changeLife(world: World, { kind }: ReplacingStep, cached: World): void {
-  switch (kind) {
+export function changeLife(world: World, step: ReplacingStep, cached: World): void {
+  switch (step.kind) {
     case "BeginReplacement":
+      wantVolumes(world, step.volumes);
       return begin(world, cached.restore?.life ?? RECOVERED_LIFE);
     case "AbandonReplacement":
       return giveBack(world);

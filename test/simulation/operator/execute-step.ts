@@ -1,12 +1,12 @@
 import type { Decision } from "../../../operator/plan/decision.ts";
 import { refusalKey } from "../../../operator/plan/held-back.ts";
 import { serves } from "../../../operator/plan/quorum.ts";
-import type { ApplyObject, Step } from "../../../operator/plan/step.ts";
+import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/step.ts";
 import { changeLife, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
 import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";
-import { setBackup, voidRecovery } from "./recovery-model.ts";
+import { setBackup, setVolume, voidRecovery } from "./recovery-model.ts";
 import { judgeAct, judgeFounding, judgeJoining } from "./safety.ts";
 import { type Disk, type ModelPod, type Slot, type World, copyWorld, slotAt } from "./world.ts";
 
@@ -129,7 +129,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
         },
       ];
     case "BackUpSurvivor":
-      return [(world) => backUp(world, step.ordinal)];
+      return [(world) => backUp(world, step)];
     case "GrantAdopt":
       return [(world) => adopt(world, step.podUid)];
     case "TakeClaim":
@@ -184,8 +184,9 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
   }
 }
 
-function backUp(world: World, ordinal: number): boolean {
-  if (world.recovery?.backups[ordinal] === "None") setBackup(world, ordinal, "Pending");
+function backUp(world: World, { ordinal, fromVolume }: BackUpSurvivor): boolean {
+  if (fromVolume && world.recovery?.volumes[ordinal] === "None") setVolume(world, ordinal, "Pending");
+  if (!fromVolume && world.recovery?.backups[ordinal] === "None") setBackup(world, ordinal, "Pending");
   return true;
 }
 

@@ -47,6 +47,14 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     statesMax: 10,
   },
   {
+    name: "deletes the volume of a member that did not run without a backup",
+    plan: misreading(() => ({ volumes: [] })),
+    violation: /the data of volume \d are to go without a backup/,
+    members: 3,
+    faults: 0,
+    statesMax: 2000,
+  },
+  {
     name: "takes a quorum that it cannot reach for lost",
     plan: (observation: Observation) => {
       const decision = plan(observation);

@@ -20,14 +20,14 @@ export function strandedWorlds(size: number): readonly World[] {
       for (const [at, slot] of slots.entries())
         Object.assign(slot, at < silent ? { isDown: true } : { pod: undefined, claim: undefined });
       world.leader = undefined;
-      world.recovery = { ordinal, isCurrent: true, backups: world.slots.map(() => "None") };
+      world.recovery = { ordinal, isCurrent: true, backups: world.slots.map(() => "None"), volumes: [] };
       return world;
     }),
   );
 }
 
 /** Every member is at revision 1, so a stale backup is at 0. */
-export function observedRecovery({ ordinal: named, isCurrent, backups }: ModelRecovery): Recovery {
+export function observedRecovery({ ordinal: named, isCurrent, backups, volumes }: ModelRecovery): Recovery {
   return {
     member: `x-${named}`,
     isCurrent,
@@ -35,6 +35,12 @@ export function observedRecovery({ ordinal: named, isCurrent, backups }: ModelRe
       if (state === "None") return [];
       const revision = state === "Stale" ? 0 : 1;
       return [{ ordinal, name: `b-${ordinal}`, state: state === "Stale" ? "Verified" : state, revision, message: "" }];
+    }),
+    volumes: volumes.flatMap((state, ordinal): NonNullable<Recovery["volumes"]> => {
+      if (state === "Unwanted") return [];
+      if (state === "None") return [{ ordinal, backup: undefined }];
+      const known = { ordinal, name: `b-v${ordinal}`, revision: 1, message: "" };
+      return [{ ordinal, backup: { ...known, state: state === "Ended" ? "Verified" : state } }];
     }),
   };
 }
@@ -45,14 +51,29 @@ export function setBackup(world: World, ordinal: number, state: ModelRecovery["b
   return world;
 }
 
+/** Notes what has become of the backup of a volume. */
+export function setVolume(world: World, ordinal: number, state: ModelRecovery["volumes"][number]): World {
+  world.recovery &&= { ...world.recovery, volumes: world.recovery.volumes.with(ordinal, state) };
+  return world;
+}
+
+/** Writes down which volumes are to be read. */
+export function wantVolumes(world: World, ordinals: readonly number[] = []): void {
+  if (world.recovery?.isCurrent !== true) return;
+  const volumes = world.slots.map((_, ordinal) => (ordinals.includes(ordinal) ? "None" : "Unwanted"));
+  world.recovery = { ...world.recovery, volumes };
+}
+
 /** The request counts no more. Its backups are forgotten, which saves states. */
 export function voidRecovery(world: World): World {
-  world.recovery &&= { ...world.recovery, isCurrent: false, backups: world.slots.map(() => "None") };
+  world.recovery &&= { ...world.recovery, isCurrent: false, backups: world.slots.map(() => "None"), volumes: [] };
   return world;
 }
 
 /** Backups end, and clients write as soon as there is a quorum. */
 export function recoveryHappening(world: World): Happening | undefined {
+  const read = world.recovery?.volumes.indexOf("Pending") ?? -1;
+  if (read >= 0) return { label: `volume ${read} is read`, world: setVolume(copyWorld(world), read, "Ended") };
   if (!world.recovery || world.latched.life === RECOVERED_LIFE) return undefined;
   for (const ordinal of runningMembers(world)) {
     const state = world.recovery.backups[ordinal];
@@ -72,6 +93,9 @@ export function recoveryFaults(world: World): readonly Happening[] {
       ? [{ label: `backup ${ordinal} fails`, world: setBackup(copyWorld(world), ordinal, "Failed") }]
       : [],
   );
+  const read = world.recovery.volumes.indexOf("Pending");
+  if (read >= 0)
+    failures.push({ label: `the backup of volume ${read} fails`, world: setVolume(copyWorld(world), read, "Failed") });
   return [{ label: "the recovery is withdrawn", world: voidRecovery(copyWorld(world)) }, ...failures];
 }
 
@@ -96,6 +120,17 @@ export function judgeRecovery(world: World, survivor: number): void {
   for (const ordinal of [survivor, ...runningMembers(world).filter((each) => slots[each]?.isHidden === false)]) {
     const state = recovery.backups[ordinal];
     mustHold(state === "Verified", `the pods are stopped while the backup of ${ordinal} is ${state}`);
+  }
+}
+
+/** What has to hold when the new cluster gets its permit: from then on all former data are to go. */
+export function judgeVolumes({ recovery, slots, latched }: World): void {
+  if (recovery?.isCurrent !== true || latched.life !== RECOVERED_LIFE) return;
+  for (const [ordinal, { claim }] of slots.entries()) {
+    if (claim?.isTerminating !== false || claim.disk.kind === "Empty" || claim.disk.life === RECOVERED_LIFE) continue;
+    const isCopied =
+      ["Verified", "Stale"].includes(recovery.backups[ordinal] ?? "") || recovery.volumes[ordinal] === "Ended";
+    mustHold(isCopied, `the data of volume ${ordinal} are to go without a backup`);
   }
 }
 

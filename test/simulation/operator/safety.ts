@@ -3,7 +3,7 @@ import type { Step } from "../../../operator/plan/step.ts";
 import { judgeFormerData, judgeLives } from "./judge-lives.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, lifeOf } from "./raft-model.ts";
-import { judgeRecovery } from "./recovery-model.ts";
+import { judgeRecovery, judgeVolumes } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
 import type { ModelMember, Slot, World } from "./world.ts";
 
@@ -68,6 +68,7 @@ function judgeNewLife(world: World, step: Step): void {
   const former = slots.findIndex(({ pod }) => pod !== undefined && pod.life !== latched.life);
   mustHold(former < 0, `a new life is founded while pod ${former} of the former one may run`);
   mustHold(recovery?.isCurrent !== false || latched.seed !== undefined, "a void recovery is carried out");
+  judgeVolumes(world);
 }
 
 /** Leave that was taken and never used may be given again. */

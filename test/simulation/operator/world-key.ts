@@ -16,7 +16,8 @@ export function worldKey(world: World): string {
   for (const member of members) key += memberKey(member, leader);
   for (const slot of slots) key += slotKey(world, slot);
   const { recovery } = world;
-  if (recovery) key += `|${recovery.isCurrent ? recovery.ordinal : "x"}${recovery.backups.join()}`;
+  if (recovery)
+    key += `|${recovery.isCurrent ? recovery.ordinal : "x"}${recovery.backups.join()}${recovery.volumes.join()}`;
   if (world.restore || recovery || world.isAdopting) key += lifeKey(world);
   key += clusterId ? "|c" : "|";
   if (seed) key += (seed.started ? "S" : "s") + podRef(world, seed.podUid);

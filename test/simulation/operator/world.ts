@@ -68,6 +68,8 @@ export interface ModelRecovery {
   readonly isCurrent: boolean;
   /** By ordinal. Stale: verified, and the member has taken writes since. */
   readonly backups: readonly ("None" | "Pending" | "Verified" | "Stale" | "Failed")[];
+  /** By ordinal, once it has begun: the backups of volumes. Ended: verified, or there is nothing to be had. */
+  readonly volumes: readonly ("Unwanted" | "None" | "Pending" | "Ended" | "Failed")[];
 }
 
 export interface ModelRestore {

@@ -61,6 +61,9 @@ spec:
                   description: "Take the snapshot from this pod alone, also while the cluster has no quorum: it holds what that member knows, which may lack the last writes. A healthy follower is taken when left out."
                   minLength: 1
                   maxLength: 63
+                fromVolume:
+                  type: boolean
+                  description: "Read the volume of that member instead of asking it. The backup fails if the member has a pod: hibernate the cluster first. A recovery takes such backups by itself."
                 storeRef:
                   type: object
                   required:
@@ -85,6 +88,10 @@ spec:
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef && self.storeRef == oldSelf.storeRef && has(self.member) == has(oldSelf.member) && (!has(self.member) || self.member == oldSelf.member)
                   message: "clusterRef, storeRef and member of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup"
+                - rule: (has(self.fromVolume) && self.fromVolume) == (has(oldSelf.fromVolume) && oldSelf.fromVolume)
+                  message: "fromVolume of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup"
+                - rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)"
+                  message: "fromVolume needs to know whose volume it is: write the name of a pod into member"
             status:
               type: object
               description: What was backed up.

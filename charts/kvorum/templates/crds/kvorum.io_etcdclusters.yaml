@@ -817,6 +817,15 @@ spec:
                       type: string
                       maxLength: 4096
                       description: Digest of the spec.recovery that asked for it, if one did.
+                    volumes:
+                      type: array
+                      description: "In a recovery: the ordinals of the members that did not run. Their volumes are backed up first."
+                      maxItems: 32
+                      items:
+                        type: integer
+                        format: int64
+                        description: An ordinal.
+                      x-kubernetes-list-type: atomic
                     storeRef:
                       type: object
                       required:

@@ -39,6 +39,8 @@ export class Nature {
   readonly jobs: SimulatedJobs;
   /** How many pods of members there ever were: a restart too many shows here. */
   everPods = 0;
+  /** UIDs of the claims on which no process starts. */
+  readonly crashing = new Set<string>();
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -179,7 +181,7 @@ export class Nature {
     const disk = this.#members.disks.get(claim.metadata.uid);
     const cluster = labels?.[LABELS.cluster] ?? "";
     const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
-    if (!disk) return undefined;
+    if (!disk || this.crashing.has(claim.metadata.uid)) return undefined;
     const release = releaseOf({ spec: { containers } });
     const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
     this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release });

@@ -36,6 +36,8 @@ export class SimulatedJobs {
   everStored = 0;
   /** Whether what is stored is damaged on the way into a volume. */
   isFetchDamaged = false;
+  /** What a Job that reads a volume fails with. */
+  volumeFailure: "VolumeUnreadable" | "StoreRefused" | undefined;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -124,6 +126,8 @@ export class SimulatedJobs {
       this.stored.delete(key);
       return { ok: true, command: "backup-delete", key };
     }
+    if (flag("data-dir") !== "" && this.volumeFailure !== undefined)
+      return { ok: false, error: { code: this.volumeFailure, message: "block 7 is bad", retryable: false } };
     this.stored.add(key);
     this.everStored++;
     return { ...this.#uploaded(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "") };

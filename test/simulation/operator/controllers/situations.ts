@@ -52,15 +52,21 @@ async function clusterWithBackup(simulation: Simulation): Promise<void> {
 }
 
 /** The first two members lose their disks. */
-export async function loseQuorum(simulation: Simulation): Promise<void> {
+export async function loseQuorum(simulation: Simulation, diskless = ["x-0", "x-1"]): Promise<void> {
   simulation.lostLife = lifeOf(simulation.cluster());
   for (const pod of ["x-0", "x-1"]) {
-    simulation.objects.delete("claims", `data-${pod}`);
+    if (diskless.includes(pod)) simulation.objects.delete("claims", `data-${pod}`);
     simulation.objects.delete("pods", pod);
   }
   await simulation.untilAtRest("the survivor is named", () => {
     return findCondition(simulation.cluster().status?.conditions, "RecoveryPossible")?.status === "True";
   });
+}
+
+/** The same, but the second member keeps its disk, and does not start on it any more. */
+export async function loseQuorumByCrash(simulation: Simulation): Promise<void> {
+  simulation.nature.crashing.add(simulation.objects.get("claims", "data-x-1").metadata.uid);
+  await loseQuorum(simulation, ["x-0"]);
 }
 
 /** Writes `spec.recovery` for the third member. */
@@ -213,10 +219,10 @@ export const SITUATIONS: readonly Situation[] = [
     },
   },
   {
-    name: "two disks are lost, and the cluster is rebuilt from a backup of the third",
+    name: "a disk is lost, a member crashes, and the cluster is rebuilt from a backup of the third",
     prepare: async (simulation) => {
       await healthyCluster(simulation);
-      await loseQuorum(simulation);
+      await loseQuorumByCrash(simulation);
     },
     run: async (simulation) => {
       askForRecovery(simulation);

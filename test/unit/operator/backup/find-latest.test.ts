@@ -10,7 +10,7 @@ import { uploadResult } from "../../../support/upload-result.ts";
 
 const X = { namespace: "ns", cluster: "x" };
 
-/** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none. */
+/** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none, with `*` one of a volume. */
 async function storeOf(words: string): Promise<VolumeStore> {
   const store = new VolumeStore(nodeDisk, tempFolder());
   for (const word of words.split(" ").filter((each) => each !== "")) {
@@ -27,7 +27,9 @@ async function storeOf(words: string): Promise<VolumeStore> {
       memberID: "1",
     };
     const times = { startedAt: completedAt, completedAt, verifiedAt: completedAt };
-    const manifest = formatManifest(uploadResult({ ...told, ...times, endpoint: "e", hashKV: 1 }));
+    const manifest = formatManifest(
+      uploadResult({ ...told, ...times, endpoint: mark === "*" ? "file:///data" : "e", hashKV: 1 }),
+    );
     if (mark !== "!")
       await store.put(manifestKey(key), sourceOf(new TextEncoder().encode(mark === "?" ? "{}" : manifest)));
   }
@@ -39,6 +41,7 @@ test.each([
   ["the newest one of all clusters that had the name", "u/a@05 v/b@03", undefined, "a", ["v"]],
   ["the newest one of a certain cluster", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
   ["none without a manifest", "u/a@01 u/b@02!", undefined, "a", []],
+  ["none that was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
   ["none whose manifest is of something else", "u/a@01 u/b@02?", undefined, "a", []],
 ])("finds %s", async (_, words, clusterUid, name, others) => {
   const found = await findLatest(await storeOf(words), { ...X, clusterUid }, () => {});

@@ -40,7 +40,15 @@ test("a member that is starting is waited for, but not for ever", () => {
   const latched = { ...first.latched, members: memberTable(first) };
   expect(plan(first).message).toContain("x-1 is starting");
   expect(plan({ ...first, latched, nowMs: NOW_MS + 119_000 }).step.kind).toBe("Wait");
-  expect(plan({ ...first, latched, nowMs: NOW_MS + 120_000 }).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
+  expect(plan({ ...first, latched, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
+});
+
+test.each<readonly [what: string, second: Pod, volumes: readonly number[] | undefined]>([
+  ["does not answer", unreachable(1), [1]],
+  ["has lost its log", waiting(1, "Lost"), [1]],
+  ["has an empty one", waiting(1, "Empty"), undefined],
+])("which volumes are to be read is written down: a member that %s", (_, second, volumes) => {
+  expect(plan(asked({}, second)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
 });
 
 test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {

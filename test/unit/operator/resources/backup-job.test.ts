@@ -39,6 +39,13 @@ test("an upload is told the store, the key, the member and for whom it is", () =
   ]);
 });
 
+test("the backup of a volume mounts the claim read-only, and no certificate", () => {
+  const { volumes, containers } = jobOf({ ...UPLOAD, endpoint: "", claim: "data-x-1" }).spec.template.spec;
+  expect(volumes).toContainEqual({ name: "data", persistentVolumeClaim: { claimName: "data-x-1" } });
+  expect(volumes.map(({ name }) => name)).not.toContain("tls");
+  expect(containers[0]?.volumeMounts).toContainEqual({ name: "data", mountPath: "/var/lib/kvorum", readOnly: true });
+});
+
 test("a verification knows the checksum, a deletion needs none", () => {
   expect(commandOf(VERIFY)?.at(-1)).toBe(`--sha256=${"0".repeat(64)}`);
   expect(commandOf(DELETE)?.at(-1)).toBe("--key=u/a.db");

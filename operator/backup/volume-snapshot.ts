@@ -1,0 +1,86 @@
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { hexId } from "../../server/base/ids.ts";
+import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { DiskError } from "../../server/ports/disk-error.ts";
+import { dataFolder, DataFolderError } from "../../server/volume/data-folder.ts";
+import { readStoppedMember } from "../../server/volume/read-stopped-member.ts";
+import type { SnapshotSource } from "../etcd/snapshot-source.ts";
+import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
+import { checkSnapshot } from "./check-snapshot.ts";
+import { JobError } from "./job-error.ts";
+import type { JobWorld } from "./job-world.ts";
+import type { SnapshotFacts } from "./snapshot-facts.ts";
+import { spool, type SpooledFile } from "./spool.ts";
+
+/** It has to fit into a container's last words, with the rest of the manifest. */
+const TROUBLE_LENGTH_MAX = 300;
+
+/** A snapshot in a file that was checked, and where it came from. */
+export interface FetchedSnapshot {
+  readonly source: Pick<SnapshotSource, "endpoint" | "memberId" | "clusterId" | "serverVersion" | "etcdVersion"> &
+    Pick<Manifest, "logTrouble">;
+  readonly startedAt: Date;
+  readonly spooled: SpooledFile;
+  readonly facts: SnapshotFacts;
+}
+
+/**
+ * Makes a snapshot of the volume of a member that does not run, and writes nothing to it. Whatever goes wrong is the volume's
+ * fault, and a recovery goes on without it. It waits for a pod without room, and for data of a newer release.
+ */
+export async function volumeSnapshot(root: string, workFolder: string, world: JobWorld): Promise<FetchedSnapshot> {
+  const [scratch, path] = [join(workFolder, "store"), join(workFolder, "snapshot.db")];
+  try {
+    return await read(root, { scratch, path }, world);
+  } catch (error) {
+    await world.disk.remove(path);
+    if (error instanceof DiskError && error.isFull) throw error;
+    if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
+    const why = error instanceof Error ? error.message : String(error);
+    if (error instanceof DataFolderError && why.includes("a newer release"))
+      throw new JobError("Foreign", `the operator is too old to read the volume: ${why}`, { cause: error });
+    throw new JobError("VolumeUnreadable", `the volume cannot be read: ${why}`, { cause: error });
+  } finally {
+    await world.disk.remove(scratch);
+  }
+}
+
+async function read(
+  root: string,
+  { scratch, path }: { readonly scratch: string; readonly path: string },
+  { disk, now }: JobWorld,
+): Promise<FetchedSnapshot> {
+  const startedAt = now();
+  const folder = dataFolder(root, undefined);
+  const data = await readStoppedMember({ disk, folder, scratch, openStore: openLeveldownStore });
+  if (!data) throw new JobError("VolumeEmpty", "the volume holds no store of a member");
+  const logTrouble = data.logTrouble?.slice(0, TROUBLE_LENGTH_MAX);
+  let spooled: SpooledFile;
+  try {
+    spooled = await spool(disk, path, withTrailer(data.database()));
+  } finally {
+    await data.close();
+  }
+  try {
+    const { facts } = await checkSnapshot(spooled.file, { name: "its snapshot" });
+    const { selfId = 0n, clusterId = 0n } = data.owner ?? {};
+    const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId) };
+    const source = { ...ids, endpoint: `${VOLUME_SCHEME}${root}`, serverVersion: "", etcdVersion: "" };
+    return { source: { ...source, ...(logTrouble !== undefined && { logTrouble }) }, startedAt, spooled, facts };
+  } catch (error) {
+    await spooled.file.close();
+    throw error;
+  }
+}
+
+/** As a member sends it: the database, then its SHA-256. */
+async function* withTrailer(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const hash = createHash("sha256");
+  for await (const piece of pieces) {
+    hash.update(piece);
+    // Its memory is used again for the next one.
+    yield Buffer.from(piece);
+  }
+  yield hash.digest();
+}
