@@ -6,6 +6,7 @@ import { backupJob } from "../resources/backup-job.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { BackupJobPurpose } from "../types/names.ts";
 import { isJobOf, jobOf, storeOf } from "./backup-observation.ts";
+import { certificateSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { createJob } from "./create-job.ts";
 
@@ -15,8 +16,9 @@ export async function createBackupJob(world: ControllerWorld, backup: EtcdBackup
   const { namespace } = backup.metadata;
   const store = storeOf(world, backup);
   if (!store) throw new Error(`there is no EtcdBackupStore ${backup.spec.storeRef.name} any more`);
-  const cluster = informers.clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }))?.spec;
-  const wanted = backupJob({ backup, store, task, ...(cluster && { cluster }) }, platform);
+  const cluster = informers.clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }));
+  const about = cluster && { cluster: cluster.spec, lacksCertificate: !certificateSecret(world, cluster, "Backup") };
+  const wanted = backupJob({ backup, store, task, ...about }, platform);
   if (!(await createJob(world, wanted, (job) => isJobOf(job, backup))))
     throw new Error(`there is a Job ${wanted.metadata.name} already that is not of this backup: delete it`);
 }

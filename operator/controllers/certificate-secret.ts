@@ -31,7 +31,7 @@ export function certificateData(
 
 /** Data of the cluster's own Secrets beside the authority's. */
 export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
-  return (["Members", "Operator", "Connection"] as const)
+  return (["Members", "Operator", "Backup", "Connection"] as const)
     .map((purpose) => certificateData(world, cluster, purpose))
     .filter((each) => each !== undefined);
 }

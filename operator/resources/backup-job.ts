@@ -1,7 +1,7 @@
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
-import { backupJobName, FIELD_MANAGER, LABELS } from "../types/names.ts";
+import { backupJobName, FIELD_MANAGER, LABELS, type CertificatePurpose } from "../types/names.ts";
 import { backupCommand, DATA_FOLDER, type BackupTask } from "./backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume } from "./certificate-volume.ts";
 import { TLS_FOLDER } from "./tls-mode.ts";
@@ -20,6 +20,8 @@ export interface BackupWork {
   readonly task: BackupTask;
   /** The cluster's spec as long as there is a cluster: its Jobs run where its members may run. */
   readonly cluster?: EtcdClusterSpec;
+  /** Whether the Jobs' certificate is still to be made: a cluster that was paused under an earlier release gets none. */
+  readonly lacksCertificate?: boolean;
 }
 
 /**
@@ -54,7 +56,7 @@ export function backupJob(work: BackupWork, platform: Platform): Job {
   };
 }
 
-function workOf({ backup, store, task, cluster }: BackupWork): StoreWork {
+function workOf({ backup, store, task, cluster, lacksCertificate }: BackupWork): StoreWork {
   const access =
     task.purpose === "delete"
       ? storeAccess(store, "Write")
@@ -67,7 +69,9 @@ function workOf({ backup, store, task, cluster }: BackupWork): StoreWork {
   return {
     name: task.purpose,
     command: [...backupCommand(task, access), ...(isSecure ? [`--tls-folder=${TLS_FOLDER}`] : [])],
-    access: isSecure ? withCertificate(access, backup.spec.clusterRef.name) : access,
+    access: isSecure
+      ? withCertificate(access, backup.spec.clusterRef.name, lacksCertificate === true ? "Operator" : "Backup")
+      : access,
     ...(cluster && { cluster }),
   };
 }
@@ -81,10 +85,10 @@ function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   };
 }
 
-function withCertificate(access: StoreAccess, cluster: string): StoreAccess {
+function withCertificate(access: StoreAccess, cluster: string, purpose: CertificatePurpose): StoreAccess {
   return {
     ...access,
-    volumes: [...access.volumes, certificateVolume(cluster, "Operator")],
+    volumes: [...access.volumes, certificateVolume(cluster, purpose)],
     volumeMounts: [...access.volumeMounts, CERTIFICATE_MOUNT],
   };
 }

@@ -56,6 +56,8 @@ export function clusterCertificates(
     wanted("Authority", `Kvorum ${namespace}/${name}`),
     wanted("Members", membersName(name), { hosts: [...memberHosts(cluster), ...outsideHosts] }),
     wanted("Operator", ROOT_USER),
+    // Only the role root gets a snapshot. The user root is in all data with authentication on, also where no quorum could add another.
+    wanted("Backup", ROOT_USER),
     wanted("Connection", `client of ${name}`, {
       facts: { endpoints: clientUrl(cluster.metadata, true) },
     }),

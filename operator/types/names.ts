@@ -79,8 +79,8 @@ export function memberObjectName(cluster: string): string {
   return `${cluster}-kvorum`;
 }
 
-/** What a certificate of a cluster is for: its authority, members, the operator with its Jobs, or applications. */
-export type CertificatePurpose = "Authority" | "Members" | "Operator" | "Connection";
+/** What a certificate of a cluster is for: its authority, members, the operator, the Jobs of backups, or applications. */
+export type CertificatePurpose = "Authority" | "Members" | "Operator" | "Backup" | "Connection";
 
 /** Name of the Secret with such a certificate. */
 export function certificateSecretName(cluster: string, purpose: CertificatePurpose): string {

@@ -33,7 +33,7 @@ function after(days: number): Promise<void> {
 }
 
 const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
-const secrets = () => ["x-kvorum-members", "x-kvorum-operator", "x-connection"].map(dataOf);
+const secrets = () => ["x-kvorum-members", "x-kvorum-operator", "x-kvorum-backup", "x-connection"].map(dataOf);
 const hosts = () => certificateIn(dataOf("x-kvorum-members"))?.subjectAltName;
 
 /** Whether the holder of each of these accepts each of them now. */

@@ -25,7 +25,13 @@ test("members go over to TLS by way of both, and back", async () => {
   simulation.kube.store.onChange(() => seen.add([...new Set(modes())].toSorted().join()));
   await lives({ tls: { mode: "Required" } });
   expect(new Set(modes())).toEqual(new Set(["Required"]));
-  expect(secrets().toSorted()).toEqual(["x-connection", "x-kvorum-authority", "x-kvorum-members", "x-kvorum-operator"]);
+  expect(secrets().toSorted()).toEqual([
+    "x-connection",
+    "x-kvorum-authority",
+    "x-kvorum-backup",
+    "x-kvorum-members",
+    "x-kvorum-operator",
+  ]);
   expect(simulation.cluster().status).toMatchObject({
     tls: { mode: "Required" },
     endpoints: { client: "https://x-client.ns.svc:2379" },

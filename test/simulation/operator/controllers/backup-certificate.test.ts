@@ -1,0 +1,44 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
+import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
+import { etcdBackup } from "../../../support/operator-objects.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster } from "./situations.ts";
+
+let simulation: Simulation;
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" } });
+});
+afterEach(() => simulation.stop());
+
+const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
+
+/** The cluster's Secrets that the Job of a backup mounts. */
+async function mountedByBackup(): Promise<readonly string[]> {
+  simulation.objects.create("backups", etcdBackup());
+  const phase = () => (simulation.objects.get("backups", "b") as unknown as EtcdBackup).status?.phase;
+  await simulation.untilAtRest("it is verified", () => phase() === "Verified");
+  return JSON.stringify(simulation.objects.get("jobs", "b-upload")).match(/x-kvorum-\w+/g) ?? [];
+}
+
+test("a backup's Job has a key of its own, and never sees the operator's", async () => {
+  expect(await mountedByBackup()).toEqual(["x-kvorum-backup"]);
+  const [backup, operator] = [dataOf("x-kvorum-backup"), dataOf("x-kvorum-operator")];
+  expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
+  expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
+});
+
+test("a paused cluster without that Secret is backed up all the same, and gets it later without a restart", async () => {
+  const { everPods } = simulation.nature;
+  simulation.objects.patch("clusters", "x", { spec: { paused: true } });
+  simulation.objects.delete("secrets", "x-kvorum-backup");
+  expect(await mountedByBackup()).toEqual(["x-kvorum-operator"]);
+  simulation.objects.patch("clusters", "x", { spec: { paused: false } });
+  await simulation.untilAtRest(
+    "it is there",
+    () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined,
+  );
+  expect(simulation.nature.everPods).toBe(everPods);
+});
