@@ -37,7 +37,7 @@ const { values } = parseArgs({
   },
 });
 if (values.help || values.list) {
-  console.log(values.help ? HELP : ALL.map(({ id, title }) => `${id.padEnd(14)}${title}`).join("\n"));
+  console.log(values.help ? HELP : ALL.map(({ id, title }) => `${id.padEnd(18)}${title}`).join("\n"));
   process.exit(0);
 }
 
