@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { FIELD_MANAGER } from "../types/names.ts";
 import { BRIEFLY } from "./api-call.ts";
 import type { KubeClient } from "./kube-client.ts";
@@ -17,11 +17,11 @@ export interface ObjectMemory<T extends KubeObject> {
 /** How much must be as it was seen. */
 export type ApplyGuard = "none" | "unchanged";
 
+/** Digests of what we asked for, and of which fields were ours right afterwards. */
 interface Applied {
-  /** What we asked for. */
-  readonly wanted: string;
-  /** Which fields were ours right afterwards. */
-  readonly fields: string;
+  /** With all fields in the order that they had. Nearly every look finds them so, and sorting them costs many times as much. */
+  readonly asWritten: string;
+  readonly sorted: string;
 }
 
 /**
@@ -40,7 +40,7 @@ export class Applier {
 
   /** Whether the object is what was last applied, so that `apply` would send nothing. */
   isApplied(kind: ResourceKind, wanted: WantedObject, live: KubeObject): boolean {
-    return isApplied(this.#applied.get(placeText(kind, wanted)), live, hashOf(wanted));
+    return isApplied(this.#applied.get(placeText(kind, wanted)), live, wanted);
   }
 
   /**
@@ -56,14 +56,14 @@ export class Applier {
     guard: ApplyGuard = "none",
   ): Promise<T> {
     const place = placeText(kind, wanted);
-    const wantedHash = hashOf(wanted);
-    if (live && isApplied(this.#applied.get(place), live, wantedHash)) return live;
+    if (live && isApplied(this.#applied.get(place), live, wanted)) return live;
     // What is made at the very moment by somebody else is not taken from him.
     const object = await this.#client.apply(kind, live && guard === "unchanged" ? over(live, wanted) : wanted, {
       force: live !== undefined,
       ...BRIEFLY,
     });
-    this.#remember(place, { wanted: wantedHash, fields: ownFields(object) });
+    const both = [wanted, ownFields(object)];
+    this.#remember(place, { asWritten: digest(JSON.stringify(both)), sorted: digest(stableText(both)) });
     memory.remember(object);
     return object;
   }
@@ -83,26 +83,27 @@ function over({ metadata: { resourceVersion } }: KubeObject, wanted: WantedObjec
   return { ...wanted, metadata };
 }
 
-function isApplied(applied: Applied | undefined, live: KubeObject, wanted: string): boolean {
+function isApplied(applied: Applied | undefined, live: KubeObject, wanted: WantedObject): boolean {
   if (!applied || live.metadata.deletionTimestamp !== undefined) return false;
-  return applied.wanted === wanted && applied.fields === ownFields(live);
+  const both = [wanted, ownFields(live)];
+  return applied.asWritten === digest(JSON.stringify(both)) || applied.sorted === digest(stableText(both));
 }
 
 /** The fields that the API server counts as applied by us. */
-function ownFields({ metadata }: KubeObject): string {
+function ownFields({ metadata }: KubeObject): unknown {
   const own = metadata.managedFields?.filter(
     ({ manager, operation, subresource }) =>
       manager === FIELD_MANAGER && operation === "Apply" && (subresource ?? "") === "",
   );
-  return stableText(own?.map(({ fieldsV1 }) => fieldsV1));
+  return own?.map(({ fieldsV1 }) => fieldsV1);
 }
 
 function placeText({ apiVersion, plural }: ResourceKind, { metadata }: WantedObject): string {
   return `${apiVersion} ${plural} ${keyText({ namespace: metadata?.namespace ?? "", name: metadata?.name ?? "" })}`;
 }
 
-function hashOf(wanted: WantedObject): string {
-  return createHash("sha256").update(stableText(wanted)).digest("base64");
+function digest(text: string): string {
+  return hash("sha256", text, "base64");
 }
 
 /** JSON with the fields of every object in one order. */
