@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundleServer } from "./bundle-server.ts";
+import { bundle } from "./bundle.ts";
 import { directLauncher, launcher, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "./launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
@@ -18,7 +18,7 @@ const COMMANDS = {
   etcd: "lib/etcd.js",
   etcdutl: "lib/etcdutl.js",
   kvorum: "lib/kvorum.js",
-  "kvorum-operator": "operator/cli/main.js",
+  "kvorum-operator": "lib/kvorum-operator.js",
 } as const;
 
 rmSync(fresh, { recursive: true, force: true });
@@ -37,7 +37,7 @@ if (!process.argv.includes("--no-packages")) {
   const { buildClientPackage } = await import("./client-package.ts");
   buildClientPackage(join(fresh, "packages/client"), flags);
 }
-await bundleServer(fresh);
+await bundle(fresh);
 mkdirSync(join(fresh, "bin"), { recursive: true });
 const launch = process.argv.includes("--no-shell") ? directLauncher : launcher;
 for (const [command, main] of Object.entries(COMMANDS)) {

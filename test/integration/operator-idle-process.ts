@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { loadConfig as LoadConfig } from "../../operator/config/config.ts";
 import type { runOperator as RunOperator } from "../../operator/cli/run-operator.ts";
@@ -8,12 +7,11 @@ import type { runOperator as RunOperator } from "../../operator/cli/run-operator
  * is plain HTTP here. Loading a client library to read a kubeconfig would cost more than all the rest. Tells its parent how
  * much of its heap is alive.
  */
-const [server = "", root = "", extension = "js"] = process.argv.slice(2);
-const load = (file: string): Promise<unknown> =>
-  import(pathToFileURL(join(root, `operator/${file}.${extension}`)).href);
+const [server = "", configFile = "", runFile = ""] = process.argv.slice(2);
+const load = (file: string): Promise<unknown> => import(pathToFileURL(file).href);
 
-const { loadConfig } = (await load("config/config")) as { readonly loadConfig: typeof LoadConfig };
-const { runOperator } = (await load("cli/run-operator")) as { readonly runOperator: typeof RunOperator };
+const { loadConfig } = (await load(configFile)) as { readonly loadConfig: typeof LoadConfig };
+const { runOperator } = (await load(runFile)) as { readonly runOperator: typeof RunOperator };
 process.on("message", () => {
   globalThis.gc?.();
   process.send?.({ heapBytes: process.memoryUsage().heapUsed });

@@ -89,11 +89,13 @@ function isFounded(): boolean {
 
 /** Starts the operator as its launcher does. */
 function startOperator(url: string): ChildProcess {
-  const isBuilt = values.built !== "source";
-  const root = isBuilt ? resolve(values.built) : repositoryRoot;
-  const main = join(root, isBuilt ? "operator/cli/main.js" : "operator/cli/main.ts");
-  if (!existsSync(main)) throw new Error(`${main} is missing: type "npm run build" first, or --built source`);
-  return fork(new URL("operator-idle-process.ts", import.meta.url), [url, root, isBuilt ? "js" : "ts"], {
+  const modules =
+    values.built === "source"
+      ? ["config/config.ts", "cli/run-operator.ts"].map((file) => join(repositoryRoot, "operator", file))
+      : ["operator-config.js", "run-operator.js"].map((file) => resolve(values.built, "lib", file));
+  const missing = modules.find((file) => !existsSync(file));
+  if (missing !== undefined) throw new Error(`${missing} is missing: type "npm run build" first, or --built source`);
+  return fork(new URL("operator-idle-process.ts", import.meta.url), [url, ...modules], {
     execArgv: [...values.flags.split(","), "--expose-gc"],
     stdio: ["ignore", "inherit", "ignore", "ipc"],
   });

@@ -1,0 +1,70 @@
+import { join } from "node:path";
+import { rolldown, type OutputOptions, type Plugin } from "rolldown";
+
+/** A program that runs from few files. */
+interface Program {
+  /** Its modules by the names of their files. */
+  readonly entries: Readonly<Record<string, string>>;
+  /** Packages that stay where they are: they load native code or files beside their own, or few starts need them. */
+  readonly external: RegExp;
+  readonly plugins?: Plugin[];
+  readonly output?: OutputOptions;
+}
+
+/** Importing `node:http` reads all its exports, and the one for WebSockets loads `fetch` with its library. Asking for it does not. */
+const HTTP_WITHOUT_FETCH: Plugin = {
+  name: "http-without-fetch",
+  resolveId: { order: "pre", handler: (id) => (id === "node:http" ? "\0http.cjs" : undefined) },
+  load: (id) => (id === "\0http.cjs" ? 'module.exports = process.getBuiltinModule("http");' : undefined),
+};
+
+/** The executables, and the threads that they start from beside themselves. */
+const SERVER: Program = {
+  entries: {
+    etcd: "server/cli/etcd-main",
+    etcdutl: "server/cli/etcdutl-main",
+    kvorum: "server/cli/kvorum-main",
+    "json-thread-worker": "server/gateway/json-thread-worker",
+    "password-hasher-worker": "server/host/password-hasher-worker",
+    "log-thread-worker": "server/main/log-thread-worker",
+    "connection-thread-worker": "server/main/connection-thread-worker",
+  },
+  external: /^(leveldown|@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
+};
+
+/** The executable, and the two parts of it that `npm run operator-idle` starts with an API server of its own. */
+const OPERATOR: Program = {
+  entries: {
+    "kvorum-operator": "operator/cli/main",
+    "operator-config": "operator/config/config",
+    "run-operator": "operator/cli/run-operator",
+  },
+  external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|age-encryption)(\/|$)/,
+  plugins: [HTTP_WITHOUT_FETCH],
+  // V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces.
+  output: {
+    comments: { legal: true, annotation: false, jsdoc: false },
+    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+  },
+};
+
+/**
+ * Puts what was compiled into few files, in `lib` of the folder: where 800 modules are read one by one, a start takes half as long
+ * again, and the member 14 MiB more. Server and operator share no file, so neither loads what only the other needs.
+ */
+export async function bundle(folder: string): Promise<void> {
+  for (const { entries, external, plugins = [], output } of [SERVER, OPERATOR]) {
+    const input = Object.fromEntries(
+      Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
+    );
+    const built = await rolldown({ input, platform: "node", external, plugins, logLevel: "warn" });
+    await built.write({
+      ...output,
+      dir: join(folder, "lib"),
+      format: "esm",
+      sourcemap: true,
+      chunkFileNames: "[name]-[hash].js",
+    });
+    await built.close();
+  }
+}
