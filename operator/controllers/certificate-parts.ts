@@ -2,6 +2,7 @@ import { judgeCertificate } from "../certificates/judge-certificate.ts";
 import type { ClusterObject } from "../plan/observation.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { isBrought } from "./brought-certificate.ts";
 import { certificateData, certificateSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { endsSoon } from "../certificates/given-authority.ts";
@@ -17,6 +18,7 @@ export function certificateState(
 ): ClusterObject["state"] {
   const secret = certificateSecret(world, cluster, wanted.purpose);
   if (!secret) return "Missing";
+  if (wanted.broughtIn !== undefined) return isBrought(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
   if (wanted.purpose === "Authority" && observeAuthority(world, cluster).endsAnnouncement) return "Different";
   if (hasGivenAuthority(cluster, wanted)) {
     const isTaken = isGivenAuthority(world, cluster, secret.data);

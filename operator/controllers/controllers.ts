@@ -48,6 +48,7 @@ export class Controllers {
       informers.disruptionBudgets,
       informers.secrets,
       informers.authorities,
+      informers.broughtCertificates,
     ])
       owned.onIndexChange(BY_CLUSTER, (key) => clusters.add(key));
     const backup = new EtcdBackupController(world);

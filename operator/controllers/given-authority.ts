@@ -7,7 +7,7 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { issuedAuthorityName, LABELS } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { requestAuthority } from "./request-authority.ts";
-import { UnfitAuthorityError } from "./unfit-authority-error.ts";
+import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
@@ -34,11 +34,11 @@ export async function takenAuthority(
   const secret = `Secret ${givenName(cluster)}`;
   if (!given) {
     const label = `${LABELS.authorityOf}=${cluster.metadata.name}`;
-    throw new UnfitAuthorityError(`${secret} is not there, or has not the label ${label}`);
+    throw new UnfitSecretError(`${secret} is not there, or has not the label ${label}`);
   }
   const nowMs = world.clock.unixMs();
   const flaw = givenFlaw(given, wanted, nowMs);
-  if (flaw !== undefined) throw new UnfitAuthorityError(`${secret} cannot be the cluster's authority: ${flaw}`);
+  if (flaw !== undefined) throw new UnfitSecretError(`${secret} cannot be the cluster's authority: ${flaw}`);
   return copyOf(given, nowMs);
 }
 

@@ -64,6 +64,8 @@ export class Informers {
   readonly secrets;
   /** Secrets with authorities that users have brought: the cluster that each is for is in its label. */
   readonly authorities;
+  /** The same for certificates that are ready to use. */
+  readonly broughtCertificates;
   readonly jobs;
   readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "synced" | "hasSynced">[];
 
@@ -87,9 +89,10 @@ export class Informers {
     this.disruptionBudgets = made(disruptionBudgetKind);
     this.networkPolicies = made(networkPolicyKind);
     this.secrets = made(secretKind);
-    this.authorities = informer(settings, secretKind, LABELS.authorityOf, {
-      [BY_CLUSTER]: (secret) => clusterIn(secret, LABELS.authorityOf),
-    });
+    const brought = (label: string) =>
+      informer(settings, secretKind, label, { [BY_CLUSTER]: (secret) => clusterIn(secret, label) });
+    this.authorities = brought(LABELS.authorityOf);
+    this.broughtCertificates = brought(LABELS.certificateOf);
     this.jobs = made(jobKind, JOB_INDEXES);
     this.#all = [
       this.clusters,
@@ -108,6 +111,7 @@ export class Informers {
       this.networkPolicies,
       this.secrets,
       this.authorities,
+      this.broughtCertificates,
       this.jobs,
     ];
   }

@@ -3,6 +3,7 @@ import type { ObservedTls } from "../plan/observation.ts";
 import { commonTlsMode, nextTlsMode, tlsModeOf, wantedTlsMode } from "../resources/tls-mode.ts";
 import { clusterCertificates } from "../resources/cluster-certificates.ts";
 import { isOfCluster } from "../resources/pod-template.ts";
+import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { certificateData } from "./certificate-secret.ts";
@@ -45,7 +46,8 @@ export function nextTls(world: Pick<ControllerWorld, "informers">, cluster: Etcd
     template,
     pods: modes,
     hasCertificates: needed.every((data) => data !== undefined),
-    isAnnounced: certificateData(world, cluster, "Connection") !== undefined,
+    isAnnounced:
+      !hasCertificateFor(cluster, "Connection") || certificateData(world, cluster, "Connection") !== undefined,
   });
 }
 
@@ -69,8 +71,8 @@ export function observedTls(
   const nowMs = world.clock.unixMs();
   const judged = clusterCertificates(cluster).flatMap((wanted) => {
     const found = judgeCertificate(certificateData(world, cluster, wanted.purpose), wanted, { authority, nowMs });
-    // Its owner renews it.
-    return found ? [hasGivenAuthority(cluster, wanted) ? { ...found, renewalMs: Infinity } : found] : [];
+    const isOwnerRenewed = hasGivenAuthority(cluster, wanted) || wanted.broughtIn !== undefined;
+    return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];
   });
   if (judged.length === 0) return now;
   const renewalMs = Math.min(...judged.map((each) => each.renewalMs));

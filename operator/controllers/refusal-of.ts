@@ -2,7 +2,7 @@ import { isFault, KubeError } from "../kube/kube-error.ts";
 import type { Refusal } from "../plan/refusal.ts";
 import type { Step } from "../plan/step.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
-import { UnfitAuthorityError } from "./unfit-authority-error.ts";
+import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 /** As much of the API server's words as a condition can bear. */
 const WORDS_MAX = 600;
@@ -17,7 +17,7 @@ export type RefusalWords = Pick<Refusal, "reason" | "message">;
  */
 export function refusalOf(error: unknown, step: Step): RefusalWords | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };
-  if (error instanceof UnfitAuthorityError) return { reason: "ObjectRefused", message: error.message };
+  if (error instanceof UnfitSecretError) return { reason: "ObjectRefused", message: error.message };
   // The status was written just before, so it is not the server that is away.
   if (!isRefusal(error)) return undefined;
   const words = error.message.length > WORDS_MAX ? `${error.message.slice(0, WORDS_MAX)}…` : error.message;

@@ -7,7 +7,7 @@ import { LABELS } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { findOwn } from "./find-own.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
-import { UnfitAuthorityError } from "./unfit-authority-error.ts";
+import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 /** Asks cert-manager for the cluster's authority; throws until that is in its Secret. May be repeated. */
 export async function requestAuthority(
@@ -24,7 +24,7 @@ export async function requestAuthority(
   await applyRequest(world, cluster, request);
   if (!secret || !isAnswerTo(request, secret.metadata.annotations)) {
     const { kind, name: issuer } = request.spec.issuerRef;
-    throw new UnfitAuthorityError(
+    throw new UnfitSecretError(
       `${kind} ${issuer} has not signed the cluster's authority yet: see kubectl describe certificate ${name}`,
     );
   }
@@ -44,6 +44,6 @@ async function applyRequest(world: ControllerWorld, cluster: EtcdCluster, reques
   } catch (error) {
     if (!isFault(error, "NotFound", "Forbidden")) throw error;
     const needs = "spec.tls.issuerRef needs cert-manager, and certManager.enabled in the operator's chart";
-    throw new UnfitAuthorityError(`${needs}: ${error.message}`, { cause: error });
+    throw new UnfitSecretError(`${needs}: ${error.message}`, { cause: error });
   }
 }

@@ -8,6 +8,7 @@ import type { StatefulSetState } from "../resources/stateful-set.ts";
 import type { TemplateChange } from "../resources/template-change.ts";
 import { wantedObjects, type WantedPart } from "../resources/wanted-objects.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
+import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import { LABELS } from "../types/names.ts";
@@ -41,6 +42,7 @@ export function wantedParts(
   const budget = world.informers.disruptionBudgets.get(
     keyText({ name: names.budget, namespace: cluster.metadata.namespace }),
   );
+  const trusting = hasCertificateFor(cluster, "Connection") ? "Connection" : "Members";
   return wantedObjects(cluster, world.platform, {
     statefulSet: statefulSet && change && stateOf(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
@@ -53,8 +55,7 @@ export function wantedParts(
     isRestricted,
     connection: {
       hasTls: tlsMode === "Required",
-      authority:
-        tlsMode === "Disabled" ? undefined : secretText(certificateData(world, cluster, "Connection"), "ca.crt"),
+      authority: tlsMode === "Disabled" ? undefined : secretText(certificateData(world, cluster, trusting), "ca.crt"),
     },
     tls: usesTls(cluster, objects)
       ? {

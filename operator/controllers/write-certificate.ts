@@ -8,6 +8,7 @@ import type { CertificateSecret } from "../resources/kubernetes-objects.ts";
 import { metaOf, ownerReference } from "../resources/written-meta.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
+import { takenCertificate } from "./brought-certificate.ts";
 import { certificateData, leafData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { findOwn } from "./find-own.ts";
@@ -24,7 +25,7 @@ export interface CertificatePlace {
   readonly former: SecretData | undefined;
 }
 
-/** Writes a Secret with a certificate that the cluster's authority has signed. */
+/** Writes a Secret with a certificate that the cluster's authority has signed, or that the user has brought. */
 export async function writeCertificate(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -75,6 +76,7 @@ async function issuedData(
   wanted: WantedCertificate,
   former: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
+  if (wanted.broughtIn !== undefined) return takenCertificate(world, cluster, wanted);
   const authority = certificateData(world, cluster, "Authority");
   // What makes certificates takes 25 MB.
   const { issueSecret } = await import("../certificates/issue-secret.ts");

@@ -65,6 +65,13 @@ function refusal({ user, cluster, isReserved, rival }: UserObservation): UserSte
   // It goes on serving whom it knows.
   if (cluster.spec.paused)
     return isSettled(user) ? { kind: "LookAgain" } : wait("ClusterPaused", `EtcdCluster ${clusterName} is paused`);
+  if (cluster.spec.tls?.secrets) {
+    const remedy = "make the user with etcdctl, and sign its certificate yourself";
+    return wait(
+      "NoAuthority",
+      `EtcdCluster ${clusterName} has spec.tls.secrets, so the operator signs nothing: ${remedy}`,
+    );
+  }
   const now = cluster.status?.tls?.mode;
   if (now === undefined || now === "Disabled") {
     // Before the operator has looked at a cluster for the first time nobody knows better.

@@ -1,3 +1,4 @@
+import { broughtSecretName } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateSecretName, clientServiceName, clientUrl, peerHostSuffix } from "../types/names.ts";
 import type { CertificatePurpose } from "../types/names.ts";
@@ -13,6 +14,8 @@ export interface WantedCertificate {
   readonly isAnonymous?: boolean;
   /** Names and addresses of whoever shows it; none for one who only calls. */
   readonly hosts: readonly string[];
+  /** The user's Secret that it is copied from; undefined: the operator makes it. */
+  readonly broughtIn?: string;
   /** What the Secret tells beside the certificate. */
   readonly facts: Readonly<Record<string, string>>;
 }
@@ -52,7 +55,7 @@ export function clusterCertificates(
     facts: {},
     ...more,
   });
-  return [
+  const all = [
     wanted("Authority", `Kvorum ${namespace}/${name}`),
     wanted("Members", membersName(name), { hosts: [...memberHosts(cluster), ...outsideHosts] }),
     wanted("Operator", ROOT_USER),
@@ -62,6 +65,22 @@ export function clusterCertificates(
       facts: { endpoints: clientUrl(cluster.metadata, true) },
     }),
   ];
+  return cluster.spec.tls?.secrets ? all.flatMap((each) => asBrought(cluster, each)) : all;
+}
+
+/** Of the members' hosts only those are asked for by which the operator, Jobs, peers and applications call them. */
+function asBrought(cluster: EtcdCluster, wanted: WantedCertificate): readonly WantedCertificate[] {
+  const broughtIn = broughtSecretName(cluster, wanted.purpose);
+  if (broughtIn === undefined) return [];
+  const { metadata, spec } = cluster;
+  const service = clientServiceName(metadata.name);
+  const hosts = [
+    service,
+    `${service}.${metadata.namespace}.svc`,
+    `*.${peerHostSuffix(metadata)}`,
+    ...(spec.tls?.names ?? []),
+  ];
+  return [{ ...wanted, broughtIn, hosts: wanted.purpose === "Members" ? hosts : [] }];
 }
 
 /** Under these a client may reach a member: the Service, its own name, a port that is forwarded, and what the spec names. */

@@ -80,10 +80,9 @@ function policyPart(
 /** Before the members: their pods wait for the Secret. Those that nobody uses any more stay: applications may have them mounted. */
 function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly WantedPart[] {
   if (!tls) return [];
+  const canBeMade = tls.hasAuthority || cluster.spec.tls?.secrets !== undefined;
   return clusterCertificates(cluster, tls.outsideHosts)
-    .filter(
-      ({ purpose }) => purpose === "Authority" || (tls.hasAuthority && (purpose !== "Connection" || tls.isServed)),
-    )
+    .filter(({ purpose }) => purpose === "Authority" || (canBeMade && (purpose !== "Connection" || tls.isServed)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 

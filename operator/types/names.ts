@@ -15,6 +15,8 @@ export const LABELS = {
   life: "kvorum.io/life",
   /** On a Secret that a user has made: the EtcdCluster whose authority is in it. Without it no cluster takes it. */
   authorityOf: "kvorum.io/authority-of",
+  /** The same on a Secret with a certificate that is ready to use. */
+  certificateOf: "kvorum.io/certificate-of",
   /** The EtcdBackup that a Job belongs to. */
   backup: "kvorum.io/backup",
   /** The EtcdBackupSchedule that an EtcdBackup comes from. */

@@ -44,6 +44,22 @@ export const TLS = {
         },
       },
     },
+    secrets: {
+      type: "object",
+      description:
+        "Certificates that you bring and renew, instead of an authority: Secrets with tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of with the name of this EtcdCluster. The operator checks and copies them. Such a cluster has no EtcdUsers.",
+      required: ["members", "operator"],
+      properties: {
+        members: referenceTo(
+          "For the members, as servers and as clients. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names.",
+        ),
+        operator: referenceTo("For the operator. Common name: root."),
+        backup: referenceTo("For the Jobs of backups, which otherwise use the operator's. Common name: root."),
+        connection: referenceTo(
+          "For applications, which find it in the Secret NAME-connection. Without it there is none.",
+        ),
+      },
+    },
     names: {
       type: "array",
       description:
@@ -66,6 +82,10 @@ export const TLS = {
     {
       rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)",
       message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both",
+    },
+    {
+      rule: "!has(self.secrets) || (!has(self.issuerRef) && !has(self.authoritySecretRef))",
+      message: "with secrets the operator signs nothing: leave issuerRef and authoritySecretRef out",
     },
   ],
 } as const satisfies Schema;

@@ -13,6 +13,7 @@ export const USER_REASONS = {
   ClusterDeleted: "the EtcdCluster is being deleted",
   ClusterPaused: "the operator leaves the cluster alone, because its spec.paused says so",
   TlsRequired: "the cluster's members do not all take clients with a certificate",
+  NoAuthority: "the cluster has certificates that were brought, and no authority to sign the user's",
   ClusterUnavailable: "no member of the cluster could be asked",
   ChangeRefused: "etcd refuses a change of the user or its role; it is tried again",
   Drifted: "the user or its role was changed in etcd, and spec.drift says to leave it so",

@@ -2,6 +2,7 @@ import type { Scenario } from "./harness/scenario.ts";
 import { apiServerDown } from "./scenarios/api-server-down.ts";
 import { backUpAndRestore } from "./scenarios/back-up-and-restore.ts";
 import { badImage } from "./scenarios/bad-image.ts";
+import { broughtCertificates } from "./scenarios/brought-certificates.ts";
 import { changeAuthority } from "./scenarios/change-authority.ts";
 import { changeRelease } from "./scenarios/change-release.ts";
 import { createThree } from "./scenarios/create-three.ts";
@@ -78,6 +79,7 @@ export const ALL: readonly Scenario[] = [
   turnTlsOn,
   changeAuthority,
   issuer,
+  broughtCertificates,
   users,
   backUpAndRestore,
   killedDuringBackup,

@@ -112,6 +112,11 @@ const CLUSTERS: readonly InvalidRow[] = [
     "without scheme and port",
   ),
   row("two authorities", cluster({ tls: { issuerRef: { name: "a" }, authoritySecretRef: { name: "b" } } }), "not both"),
+  row(
+    "certificates beside an issuer",
+    cluster({ tls: { issuerRef: { name: "a" }, secrets: { members: { name: "m" }, operator: { name: "o" } } } }),
+    "with secrets the operator signs nothing",
+  ),
   row("an election timeout of 4 heartbeats", cluster({ server: { heartbeatInterval: "250ms" } }), ELECTION),
   row("an election timeout above 50 s", cluster({ server: { electionTimeout: "51s" } }), ELECTION),
   row("a heartbeat of 1 ms", cluster({ server: { heartbeatInterval: "1ms" } }), "heartbeatInterval must be 10ms to 5s"),

@@ -92,6 +92,10 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     "a cluster out of a snapshot",
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "a/b.db", sha256: "0".repeat(64) } } }, "restored"),
   ],
+  [
+    "a cluster with certificates of its owner",
+    cluster({ tls: { secrets: { members: { name: "m" }, operator: { name: "o" } } } }, "brought"),
+  ],
   ["a backup", backup()],
   ["a backup of a volume", backup({ member: "x-1", fromVolume: true }, "b-volume")],
   ["a backup that goes with its object", backup({ deletionPolicy: "Delete" }, "b-delete")],

@@ -700,6 +700,69 @@ spec:
                               description: API group of an external issuer; cert-manager.io if left out.
                               minLength: 1
                               maxLength: 253
+                        secrets:
+                          type: object
+                          description: "Certificates that you bring and renew, instead of an authority: Secrets with tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of with the name of this EtcdCluster. The operator checks and copies them. Such a cluster has no EtcdUsers."
+                          required:
+                            - members
+                            - operator
+                          properties:
+                            members:
+                              type: object
+                              required:
+                                - name
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the object, in the same namespace.
+                                  maxLength: 253
+                                  x-kubernetes-validations:
+                                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              description: "For the members, as servers and as clients. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names."
+                            operator:
+                              type: object
+                              required:
+                                - name
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the object, in the same namespace.
+                                  maxLength: 253
+                                  x-kubernetes-validations:
+                                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              description: "For the operator. Common name: root."
+                            backup:
+                              type: object
+                              required:
+                                - name
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the object, in the same namespace.
+                                  maxLength: 253
+                                  x-kubernetes-validations:
+                                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              description: "For the Jobs of backups, which otherwise use the operator's. Common name: root."
+                            connection:
+                              type: object
+                              required:
+                                - name
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the object, in the same namespace.
+                                  maxLength: 253
+                                  x-kubernetes-validations:
+                                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                              description: For applications, which find it in the Secret NAME-connection. Without it there is none.
                         names:
                           type: array
                           description: "More DNS names and addresses under which clients reach the members, for their certificate: those of a load balancer, for instance."
@@ -714,6 +777,8 @@ spec:
                       x-kubernetes-validations:
                         - rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)"
                           message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both"
+                        - rule: "!has(self.secrets) || (!has(self.issuerRef) && !has(self.authoritySecretRef))"
+                          message: "with secrets the operator signs nothing: leave issuerRef and authoritySecretRef out"
                     auth:
                       type: object
                       description: "Whether members ask who calls. A client is the user whose name its certificate has: EtcdUsers make users with their certificates. Left out, the operator leaves authentication as it is."

@@ -104,6 +104,11 @@ describe("an EtcdUser", () => {
     ["has no part in one that goes", seen({ cluster: secured({ deletionTimestamp: "now" }) }), "Wait ClusterDeleted"],
     ["waits during a pause", seen({ cluster: secured({}, { paused: true }) }), "Wait ClusterPaused"],
     ["stays ready during a pause", seen({ user: made(true), cluster: secured({}, { paused: true }) }), "LookAgain"],
+    [
+      "gets nothing where nobody signs",
+      seen({ cluster: secured({}, { tls: { secrets: { members: { name: "m" }, operator: { name: "o" } } } }) }),
+      "Wait NoAuthority",
+    ],
     ["waits for TLS", seen({ cluster: secured({}, {}, "Disabled") }), "Wait TlsRequired"],
   ])("%s", (_situation, observation, step) => {
     expect(tell(observation)).toBe(step);

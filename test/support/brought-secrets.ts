@@ -1,0 +1,59 @@
+import { secretData } from "../../operator/certificates/secret-data.ts";
+import {
+  issueCertificate,
+  type CertificateRequest,
+  type IssuedCertificate,
+} from "../../server/host/issue-certificate.ts";
+
+const DAY_MS = 86_400_000;
+
+/** `spec.tls.secrets` of cluster x. */
+export const BROUGHT = {
+  members: { name: "members" },
+  operator: { name: "operator" },
+  backup: { name: "backup" },
+  connection: { name: "connection" },
+} as const;
+
+/** A company's root, and the intermediate that signs. */
+export interface Company {
+  readonly root: string;
+  readonly signer: IssuedCertificate;
+}
+
+function validity(): Pick<CertificateRequest, "notBefore" | "notAfter"> {
+  return { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + 90 * DAY_MS) };
+}
+
+/** Makes one. */
+export async function company(name: string): Promise<Company> {
+  const authority = { hosts: [], isAuthority: true, ...validity() };
+  const issuer = await issueCertificate({ ...authority, subject: `CN=${name}` });
+  return {
+    root: issuer.certificate,
+    signer: await issueCertificate({ ...authority, subject: `CN=${name} signs`, issuer }),
+  };
+}
+
+/** A Secret as a user brings it for cluster x, with no more in it than the docs ask for. */
+export async function broughtSecret(
+  { name, namespace }: { readonly name: keyof typeof BROUGHT; readonly namespace: string },
+  { root, signer }: Company,
+  different: Partial<CertificateRequest> = {},
+) {
+  const commonName = { members: "member of x", operator: "root", backup: "root", connection: "shop" }[name];
+  const hosts = name === "members" ? ["x-client", `x-client.${namespace}.svc`, `*.x-peers.${namespace}.svc`] : [];
+  const request = {
+    subject: `O=company, CN=${commonName}`,
+    hosts,
+    isAuthority: false,
+    isClientOnly: name !== "members",
+  };
+  const { certificate, key } = await issueCertificate({ ...request, ...validity(), issuer: signer, ...different });
+  return {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name, namespace, labels: { "kvorum.io/certificate-of": "x" } },
+    data: secretData({ "ca.crt": root, "tls.crt": certificate + signer.certificate, "tls.key": key }),
+  };
+}
