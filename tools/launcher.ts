@@ -21,7 +21,7 @@ const OLD_SPACE_PERCENT = 50;
 
 /** The same for the operator, which is idle most of its time: less memory counts for more than a faster collection. */
 const OPERATOR_SEMI_SPACE_MIB = 2;
-const OPERATOR_HEAP_GROWING_PERCENT = 30;
+const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
  * What the pinned Node is started with; `--expose-gc` is for `server/host/young-collection.ts`. SIGUSR1 ends a server, as it
