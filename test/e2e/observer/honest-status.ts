@@ -17,7 +17,9 @@ export function honestStatus(looks: readonly Look[]): readonly string[] {
       violations.push(
         `${at}: observedGeneration ${String(look.observedGeneration)} is beyond generation ${String(look.generation)}`,
       );
-    if (look.isReadable) [failingSince, isTold] = [undefined, false];
+    // The wait for a first member is no outage: a restore may take long, and the operator may be the first to read.
+    const isUnfounded = look.latchedClusterId === undefined && !look.isAvailable;
+    if (look.isReadable || isUnfounded) [failingSince, isTold] = [undefined, false];
     else failingSince ??= look;
     if (!failingSince || isTold || !look.isAvailable) continue;
     const failedMs = look.atMs - failingSince.atMs;

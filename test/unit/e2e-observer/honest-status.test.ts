@@ -19,6 +19,16 @@ describe("I7: the status tells the truth", () => {
     expect(honestStatus([...outage, look(15_500), ...again])).toHaveLength(2);
   });
 
+  test("the time before a cluster is founded does not count against its first Available=True", () => {
+    const before = times(0, 13_000).map((at) => {
+      const { latchedClusterId: _, ...unfounded } = look(at, { isReadable: false, isAvailable: false });
+      return unfounded;
+    });
+    const unread = (toMs: number) => times(13_500, toMs).map((at) => look(at, { isReadable: false }));
+    expect(honestStatus([...before, ...unread(14_000), look(14_500)])).toEqual([]);
+    expect(honestStatus([...before, ...unread(24_000)])).toHaveLength(1);
+  });
+
   test("a status about a generation that is yet to come is reported", () => {
     expect(honestStatus([look(0), look(300, { observedGeneration: 2 })])).toEqual([
       "0.3 s: observedGeneration 2 is beyond generation 1",
