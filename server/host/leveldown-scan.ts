@@ -4,7 +4,7 @@ import type { StoreRow, StoreScan } from "../backend/store.ts";
 import type { Gate } from "./gate.ts";
 import { asBytes } from "./leveldown-bytes.ts";
 import { settle } from "./leveldown-database.ts";
-import type { YoungCollection } from "./young-collection.ts";
+import { collectYoungAfter } from "./young-collection.ts";
 
 export interface ScanOptions {
   readonly folder: string;
@@ -13,7 +13,6 @@ export interface ScanOptions {
   readonly isOpenAgain: Promise<void> | undefined;
   readonly from: Buffer;
   readonly reads: Gate;
-  readonly garbage: YoungCollection;
   readonly onClosed: (scan: LeveldownScan) => void;
   /** Throws it again. */
   readonly onUnreadable: (error: unknown) => never;
@@ -35,10 +34,10 @@ export class LeveldownScan implements StoreScan {
   }
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
-    const { folder, reads, garbage } = this.#options;
+    const { folder, reads } = this.#options;
     await this.#opened;
     // The rows of the slices before are garbage by now.
-    garbage.passed(byteLimit);
+    collectYoungAfter(byteLimit);
     try {
       return await reads.run(() =>
         settle<readonly StoreRow[]>("scan", folder, (done) => {

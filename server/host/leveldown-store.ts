@@ -12,7 +12,7 @@ import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { noRoom, SPARE_BYTES, type SpareRoom } from "./spare-room.ts";
-import { YoungCollection } from "./young-collection.ts";
+import { collectYoungAfter } from "./young-collection.ts";
 
 /**
  * Reads that may be in libuv's pool at a time. Besides them there are at most one write and one compaction, so a
@@ -74,7 +74,6 @@ class LeveldownStore implements Store {
   readonly #folder: string;
   readonly #care: StoreCare | undefined;
   readonly #reads = new Gate(MAX_CONCURRENT_READS);
-  readonly #garbage = new YoungCollection();
   readonly #scans = new Set<LeveldownScan>();
   #database: LevelDown;
   #reopening: Promise<void> | undefined;
@@ -105,7 +104,7 @@ class LeveldownStore implements Store {
       length += value.length;
       return asBytes(value);
     });
-    this.#garbage.passed(length);
+    collectYoungAfter(length);
     return found;
   }
 
@@ -183,7 +182,6 @@ class LeveldownStore implements Store {
       open: () => this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES }),
       isOpenAgain: this.#reopening,
       reads: this.#reads,
-      garbage: this.#garbage,
       onClosed: (closed) => {
         this.#scans.delete(closed);
         this.#onScanClosed();

@@ -4,7 +4,7 @@ import type { Duplex } from "node:stream";
 import { ExplainedError } from "../base/explained-error.ts";
 import { must } from "../base/assert.ts";
 import type { Config } from "../config/config.ts";
-import { YoungCollection } from "../host/young-collection.ts";
+import { collectYoungAfter } from "../host/young-collection.ts";
 import { fileShares } from "../config/file-shares.ts";
 import { openFilesMax } from "../host/open-files-max.ts";
 import { isTlsUrl, type ServerUrl } from "../config/server-url.ts";
@@ -134,7 +134,6 @@ export class ClientPort {
 
   /** Serves gRPC where HTTP has been started before. */
   startGrpc(services: GrpcServices): void {
-    const garbage = new YoungCollection();
     const plain = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
     const { onReceived, onSent } = services;
     this.#grpc = new GrpcServer(services.methods, {
@@ -151,7 +150,7 @@ export class ClientPort {
       ...(onReceived && { onReceived }),
       onSent: (method, bytes) => {
         onSent?.(method, bytes);
-        garbage.passed(bytes);
+        collectYoungAfter(bytes);
       },
       ...(services.onCallStart && { onCallStart: services.onCallStart }),
       ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
