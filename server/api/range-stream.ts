@@ -1,6 +1,8 @@
 import type { Caller } from "../auth/caller.ts";
+import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import type { RangeAnswer } from "../mvcc/range-answer.ts";
 import { RangePieces } from "../mvcc/range-pieces.ts";
 import { StreamedRange } from "../mvcc/streamed-range.ts";
 import type { Node } from "../node/node.ts";
@@ -20,8 +22,8 @@ import { checkRange } from "./kv-checks.ts";
 import { patientDrain } from "./patient-drain.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "./refusals.ts";
 
-/** What a piece takes on its way: as records, and as a message. */
-const ROOM_BYTES = 2 * 1024 * 1024;
+/** What two pieces take on their way: as records, and as messages. */
+const ROOM_BYTES = 4 * 1024 * 1024;
 
 /** How long a stream may keep a compaction waiting. */
 const MAX_HOLD_MS = 5 * 60 * 1000;
@@ -53,31 +55,42 @@ function checkStreamable(request: RangeRequest): void {
 
 async function sendPieces(node: Node, request: RangeRequest, call: RangeCall): Promise<void> {
   refuseIfCorrupt(node);
-  // For all pieces, since there is one at a time.
+  // For all pieces, since there are two at a time.
   await node.makeRoom(call, ROOM_BYTES);
   const reads = node.holdReads();
   const untilMs = node.clock.monotonicMs() + MAX_HOLD_MS;
+  const send = async (message: StreamedRange): Promise<void> => {
+    if (call.isCancelled) throw new DomainError("canceled");
+    if (!call.send(message)) await patientDrain(call, node.clock);
+    // It is being taken.
+    await node.makeRoom(call, 0);
+    if (reads.isInTheWay() && node.clock.monotonicMs() > untilMs) throw new DomainError("compacted");
+  };
+  const begun: Promise<StreamedRange>[] = [];
   try {
     const { mvcc } = node.machine;
     const pieces = new RangePieces(mvcc, mvcc, request);
     while (!pieces.isOver) {
-      const startMs = node.clock.monotonicMs();
-      const message = await reads.run(messageOf(node, pieces), call);
-      node.tallies.apply.onRange(true, node.clock.monotonicMs() - startMs);
-      if (call.isCancelled) throw new DomainError("canceled");
-      if (!call.send(message)) await patientDrain(call, node.clock);
-      // It is being taken.
-      await node.makeRoom(call, 0);
-      if (reads.isInTheWay() && node.clock.monotonicMs() > untilMs) throw new DomainError("compacted");
+      const { read } = await reads.run(pieces.next(), call);
+      const message = reads.run(messageOf(node, read), call);
+      // Its failure is met when it is its turn.
+      message.catch(() => undefined);
+      // LevelDB reads this piece while the one before is put together and sent.
+      if (begun.push(message) > 1) await send(await must(begun.splice(0, 1)[0]));
     }
+    await send(await must(begun[0]));
   } finally {
+    await Promise.allSettled(begun);
     reads.release();
   }
 }
 
-function* messageOf(node: Node, pieces: RangePieces): Fetching<StreamedRange> {
-  const piece = yield* pieces.next();
-  const message = new StreamedRange(pieces.isOver ? completeHeader(node, piece) : piece);
+function* messageOf(node: Node, read: Fetching<RangeAnswer>): Fetching<StreamedRange> {
+  const startMs = node.clock.monotonicMs();
+  const piece = yield* read;
+  // Only the last one has a header.
+  const message = new StreamedRange(piece.header ? completeHeader(node, piece) : piece);
   yield* message.encode();
+  node.tallies.apply.onRange(true, node.clock.monotonicMs() - startMs);
   return message;
 }

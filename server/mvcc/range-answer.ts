@@ -1,5 +1,5 @@
 import type { Slices } from "../base/slices.ts";
-import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type RecordCache } from "./fetching.ts";
+import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type MemoryAllowance, type RecordCache } from "./fetching.ts";
 import { recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
@@ -67,10 +67,14 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
 }
 
 /** Fetches what a range has named, and puts it in order. */
-export function* answerRange(cache: RecordCache, { needs, frame }: RangePlan): Fetching<RangeAnswer> {
+export function* answerRange(
+  cache: RecordCache,
+  { needs, frame }: RangePlan,
+  allowance?: MemoryAllowance,
+): Fetching<RangeAnswer> {
   const bytes = recordBytes(needs);
   if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
-  const records = yield* recordsOf(cache, needs);
+  const records = yield* recordsOf(cache, needs, allowance);
   return new RangeAnswer(frame, frame.arrange ? yield* frame.arrange(records) : records);
 }
 

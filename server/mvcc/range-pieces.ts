@@ -1,6 +1,6 @@
 import type { Revision } from "../base/ids.ts";
 import type { RangeRequest } from "../proto/gen/rpc_pb.js";
-import type { Fetching, RecordCache } from "./fetching.ts";
+import { memoryAllowance, type Fetching, type RecordCache } from "./fetching.ts";
 import { FoundVersions } from "./found-versions.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
@@ -23,6 +23,7 @@ export class RangePieces {
   readonly #startRevision: Revision;
   /** What is planned and has not gone out is in `versions`. */
   readonly #found: FoundVersions;
+  readonly #allowance = memoryAllowance();
   #rest: KeyRange | undefined;
   #sent = 0;
   #isOver = false;
@@ -43,8 +44,8 @@ export class RangePieces {
     return this.#isOver;
   }
 
-  /** The next piece; there is at least one. */
-  *next(): Fetching<RangeAnswer> {
+  /** Cuts off the next piece; there is at least one. It may be read while later ones are cut off. */
+  *next(): Fetching<{ readonly read: Fetching<RangeAnswer> }> {
     const found = this.#found;
     // What is behind the limit is counted before the last piece, and something has to be left for that.
     while (
@@ -62,7 +63,7 @@ export class RangePieces {
     const count = this.#isOver ? found.count : 0;
     const more = count > this.#sent && !request.countOnly;
     const frame = { header, more, count, strip: stripOf(this.#view, request), arrange: arrangeOf(request) };
-    return yield* answerRange(this.#cache, { needs, frame });
+    return { read: answerRange(this.#cache, { needs, frame }, this.#allowance) };
   }
 
   /** Takes what goes into one piece. */

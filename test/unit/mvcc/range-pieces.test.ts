@@ -1,6 +1,6 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { RangePieces } from "../../../server/mvcc/range-pieces.ts";
 import { StreamedRange } from "../../../server/mvcc/streamed-range.ts";
 import {
@@ -24,7 +24,7 @@ function piecesOf(
   const all: RangeResponse[] = [];
   while (!pieces.isOver) {
     before(all.length);
-    all.push(m.run(pieces.next()));
+    all.push(m.run(m.run(pieces.next()).read));
   }
   return all;
 }
@@ -106,4 +106,16 @@ test("a message is what the generated codec makes of it", () => {
     const message = new StreamedRange(piece as never);
     expect(Buffer.from(message.wire).equals(toBinary(RangeStreamResponseSchema, message))).toBe(true);
   }
+});
+
+test("all pieces together leave no more in the cache than one read does", () => {
+  const m = new TestMachine();
+  for (let at = 0; at < 20; at++) m.put(`k${String(at)}`, "x".repeat(1_000_000));
+  const cache = { record: () => undefined, remember: vi.fn() };
+  const pieces = new RangePieces(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
+  while (!pieces.isOver) {
+    const { read } = m.run(pieces.next());
+    for (let step = read.next(); !step.done;) step = read.next([new Uint8Array(1_000_000)]);
+  }
+  expect(cache.remember).toHaveBeenCalledTimes(5);
 });
