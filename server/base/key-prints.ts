@@ -2,6 +2,8 @@
 const FIRST_SLOTS = 16;
 /** Slots that are tried for a print before the keys count as made to collide. */
 const MAX_TRIES = 64;
+/** Of a long key only so much at each end counts. */
+const END_BYTES = 256;
 
 /**
  * Tells keys that were not seen before from those that may have been, by 32 bits of each: a large transaction nearly always
@@ -17,7 +19,10 @@ export class KeyPrints {
   /** FNV-1a, its high bits brought down to where the slots are chosen; never 0. */
   static printOf(key: Uint8Array): number {
     let hash = 0x811c9dc5;
-    for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ (key[at] as number), 0x01000193);
+    for (let at = 0; at < key.length; at++) {
+      if (at === END_BYTES) at = Math.max(at, key.length - END_BYTES);
+      hash = Math.imul(hash ^ (key[at] as number), 0x01000193);
+    }
     hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
     return (hash ^ (hash >>> 13)) | 0 || 1;
   }

@@ -142,10 +142,9 @@ export class WriteTxn implements RangeView {
   }
 
   /** The version that is deleted, if the key has a value. */
-  deleteKey(key: Uint8Array): KeyVersion | undefined {
+  deleteKey(key: Uint8Array, name = byteString(key)): KeyVersion | undefined {
     this.#operations++;
     this.#deletes++;
-    const name = byteString(key);
     const known = this.#known(key, name);
     return known?.isAlive ? this.#delete(name, known.newest()) : undefined;
   }
@@ -153,7 +152,7 @@ export class WriteTxn implements RangeView {
   /** The versions that are deleted, in key order. */
   *deleteRange(range: KeyRange, pace: Pace): Slices<readonly KeyVersion[]> {
     if (range.isSingle) {
-      const deleted = this.deleteKey(bytesOf(range.from));
+      const deleted = this.deleteKey(bytesOf(range.from), range.from);
       return deleted ? [deleted] : [];
     }
     this.#operations++;
@@ -229,8 +228,10 @@ export class WriteTxn implements RangeView {
   #delete(name: ByteString, newest: KeyVersion): KeyVersion {
     const main = this.#main;
     const sub = this.#changes.length;
-    const key = bytesOf(name);
-    const record = encodeTombstone(key);
+    const bytes = bytesOf(name);
+    const record = encodeTombstone(bytes);
+    // A long key is held once. For a short one a view costs more than the copy.
+    const key = keyUnits(bytes.length) > 1 ? record.subarray(-bytes.length) : bytes;
     const rowBytes = TOMBSTONE_BYTES + record.length;
     this.#changes.push({
       name,
