@@ -7,8 +7,6 @@ interface Program {
   readonly entries: Readonly<Record<string, string>>;
   /** Packages that stay where they are: they load native code or files beside their own, or few starts need them. */
   readonly external: RegExp;
-  readonly plugins?: Plugin[];
-  readonly output?: OutputOptions;
 }
 
 /** Importing `node:http` reads all its exports, and the one for WebSockets loads `fetch` with its library. Asking for it does not. */
@@ -16,6 +14,12 @@ const HTTP_WITHOUT_FETCH: Plugin = {
   name: "http-without-fetch",
   resolveId: { order: "pre", handler: (id) => (id === "node:http" ? "\0http.cjs" : undefined) },
   load: (id) => (id === "\0http.cjs" ? 'module.exports = process.getBuiltinModule("http");' : undefined),
+};
+
+/** V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces. */
+const SMALL_TEXT: OutputOptions = {
+  comments: { legal: true, annotation: false, jsdoc: false },
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
 
 /** The executables, and the threads that they start from beside themselves. */
@@ -40,12 +44,6 @@ const OPERATOR: Program = {
     "run-operator": "operator/cli/run-operator",
   },
   external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|age-encryption)(\/|$)/,
-  plugins: [HTTP_WITHOUT_FETCH],
-  // V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces.
-  output: {
-    comments: { legal: true, annotation: false, jsdoc: false },
-    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
-  },
 };
 
 /**
@@ -53,13 +51,19 @@ const OPERATOR: Program = {
  * again, and the member 14 MiB more. Server and operator share no file, so neither loads what only the other needs.
  */
 export async function bundle(folder: string): Promise<void> {
-  for (const { entries, external, plugins = [], output } of [SERVER, OPERATOR]) {
+  for (const { entries, external } of [SERVER, OPERATOR]) {
     const input = Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
     );
-    const built = await rolldown({ input, platform: "node", external, plugins, logLevel: "warn" });
+    const built = await rolldown({
+      input,
+      platform: "node",
+      external,
+      plugins: [HTTP_WITHOUT_FETCH],
+      logLevel: "warn",
+    });
     await built.write({
-      ...output,
+      ...SMALL_TEXT,
       dir: join(folder, "lib"),
       format: "esm",
       sourcemap: true,
