@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { hexId } from "../../server/base/ids.ts";
+import { messageOf } from "../../server/base/message-of.ts";
 import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
 import { dataFolder, DataFolderError } from "../../server/volume/data-folder.ts";
@@ -37,7 +38,7 @@ export async function volumeSnapshot(root: string, workFolder: string, world: Jo
     await world.disk.remove(path);
     if (error instanceof DiskError && error.isFull) throw error;
     if (error instanceof JobError && error.code === "VolumeEmpty") throw error;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     if (error instanceof DataFolderError && why.includes("a newer release"))
       throw new JobError("Foreign", `the operator is too old to read the volume: ${why}`, { cause: error });
     throw new JobError("VolumeUnreadable", `the volume cannot be read: ${why}`, { cause: error });

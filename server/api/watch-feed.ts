@@ -62,7 +62,6 @@ export class WatchFeed {
   #wake: (() => void) | undefined;
 
   constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision) {
-    const hasMuchRoom = (): boolean => this.#queuedBytes < MAX_QUEUED_BYTES / 2;
     const sink: WatchSink = {
       deliver: (events) => {
         for (const event of events) this.#queue.push(event);
@@ -73,9 +72,7 @@ export class WatchFeed {
       onCompacted: () => {
         this.fail(new DomainError("compacted"));
       },
-      isReady() {
-        return hasMuchRoom();
-      },
+      isReady: () => this.#queuedBytes < MAX_QUEUED_BYTES / 2,
     };
     const target = { key: key.slice(), rangeEnd: rangeEnd.slice(), noPut: false, noDelete: false };
     this.#handle = node.watch(target, from, sink);

@@ -7,7 +7,7 @@ import { every, type RunningTimer } from "../timers/after.ts";
 import { socketBeneath } from "./socket-beneath.ts";
 
 /** What an idle connection takes, as measured, and what TLS adds to that. */
-export const SOCKET_BYTES = 8 * 1024;
+const SOCKET_BYTES = 8 * 1024;
 export const TLS_BYTES = 56 * 1024;
 
 /** Gives each client's socket its account in a member's memory for clients, for as long as it is open. */

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { must } from "../base/assert.ts";
 import type { ClusterId, NodeId } from "../base/ids.ts";
+import { messageOf } from "../base/message-of.ts";
 import type { RecoveredState } from "../apply/state-loader.ts";
 import { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../backend/buckets.ts";
@@ -140,10 +141,6 @@ async function applyEntry({ store, machine }: Loaded, entry: Entry): Promise<und
     step = applying.next(rows?.map((row) => must(row, "a record that the index names is in the store")));
   }
   return undefined;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 async function* databaseOf(store: Store): AsyncGenerator<Uint8Array> {
