@@ -1,6 +1,7 @@
 import { dirname } from "node:path";
 import type { Distribution } from "../base/distribution.ts";
 import type { Disk, DiskFile } from "../ports/disk.ts";
+import { fileMethods } from "../ports/file-methods.ts";
 
 /** What is learned of a folder's files: how long writes and syncs took, in seconds, and how much was written. */
 export interface DiskMeasures {
@@ -39,7 +40,7 @@ function methodsOf(disk: Disk): Disk {
 
 function measuredFile(file: DiskFile, measures: DiskMeasures): DiskFile {
   return {
-    path: file.path,
+    ...fileMethods(file),
     async write(buffers, position) {
       const startMs = performance.now();
       await file.write(buffers, position);
@@ -51,10 +52,12 @@ function measuredFile(file: DiskFile, measures: DiskMeasures): DiskFile {
       await file.datasync();
       measures.walSyncSeconds.observe((performance.now() - startMs) / 1000);
     },
-    read: (position, length, into) => file.read(position, length, into),
-    size: () => file.size(),
-    allocate: (size) => file.allocate(size),
-    truncate: (size) => file.truncate(size),
-    close: () => file.close(),
+    // The system does not say which part of the time went to the write: it counts as a sync.
+    async writeSynced(bytes, position) {
+      const startMs = performance.now();
+      await file.writeSynced(bytes, position);
+      measures.walSyncSeconds.observe((performance.now() - startMs) / 1000);
+      measures.walBytes += bytes.length;
+    },
   };
 }

@@ -13,7 +13,10 @@ const MAX_BUFFERS_PER_CALL = 1024;
 const ZERO_STEP_BYTES = 1024 * 1024;
 const ZERO_STEPS_PER_SYNC = 8;
 
-const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
+/** Elsewhere O_DSYNC promises less than libuv's fdatasync: on macOS it leaves the bytes in the drive's cache. */
+const HAS_SYNCED_WRITES = process.platform === "linux";
+
+const { O_CREAT, O_DSYNC, O_WRONLY, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const OPEN_FLAGS = {
   create: O_RDWR | O_CREAT | O_EXCL,
   write: O_RDWR | O_CREAT,
@@ -80,10 +83,12 @@ async function whyNoFolder(folder: string, error: unknown): Promise<unknown> {
   );
 }
 
-/** One open descriptor. Calls may overlap; whoever needs an order awaits. */
+/** One open file. Calls may overlap; whoever needs an order awaits. */
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
+  /** A second one, with O_DSYNC, from the first synced write on. */
+  #syncing: Promise<number | undefined> | undefined;
 
   constructor(file: string, descriptor: number) {
     this.path = file;
@@ -100,6 +105,24 @@ class NodeFile implements DiskFile {
       left = afterBytes(left, written);
       at += written;
     }
+  }
+
+  async writeSynced(bytes: Uint8Array, position: number): Promise<void> {
+    const descriptor = await (this.#syncing ??= this.#openSyncing());
+    if (descriptor === undefined) return this.write([bytes], position).then(() => this.datasync());
+    for (let at = 0; at < bytes.length;) {
+      const from = at;
+      at += await call<number>("write", this.path, (done) =>
+        fs.write(descriptor, bytes, from, bytes.length - from, position + from, done),
+      );
+    }
+  }
+
+  /** By the first descriptor, not by the name, which may be another file's by now. Undefined: there is no /proc, or no descriptor left. */
+  async #openSyncing(): Promise<number | undefined> {
+    if (!HAS_SYNCED_WRITES) return undefined;
+    const link = `/proc/self/fd/${String(this.#descriptor)}`;
+    return call<number>("open", this.path, (done) => fs.open(link, O_WRONLY | O_DSYNC, done)).catch(() => undefined);
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -137,12 +160,21 @@ class NodeFile implements DiskFile {
     await this.datasync();
   }
 
+  async fillHole(position: number, length: number): Promise<void> {
+    try {
+      await this.writeSynced(new Uint8Array(length), position);
+    } catch (error) {
+      if (!(error instanceof DiskError && error.isFull)) throw error;
+    }
+  }
+
   async truncate(size: number): Promise<void> {
     await call("truncate", this.path, (done) => fs.ftruncate(this.#descriptor, size, done));
   }
 
   async close(): Promise<void> {
-    await call("close", this.path, (done) => fs.close(this.#descriptor, done));
+    for (const descriptor of [await this.#syncing, this.#descriptor])
+      if (descriptor !== undefined) await call("close", this.path, (done) => fs.close(descriptor, done));
   }
 }
 

@@ -1,6 +1,7 @@
 import { dirname, join } from "node:path";
 import type { Disk, DiskFile } from "../ports/disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
+import { fileMethods } from "../ports/file-methods.ts";
 import type { Logger } from "../ports/logger.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
@@ -116,7 +117,7 @@ export function sparedDisk(disk: Disk, spare: Pick<SpareRoom, "release">): Disk 
 /** A received database fails before the disk is full, so that the log and the store do not meet the end of it. */
 function yieldingFile(file: DiskFile): DiskFile {
   return {
-    ...methodsOf(file),
+    ...fileMethods(file),
     async write(buffers, position) {
       if ((await freeBytes(dirname(file.path))) < LEFT_BYTES) throw new DiskError("write", file.path, noRoom());
       await file.write(buffers, position);
@@ -130,28 +131,18 @@ export function noRoom(): Error {
 }
 
 function sparedFile(file: DiskFile, spare: Pick<SpareRoom, "release">): DiskFile {
-  return {
-    ...methodsOf(file),
-    async write(buffers, position) {
-      try {
-        await file.write(buffers, position);
-      } catch (error) {
-        if (!(error instanceof DiskError && error.isFull && (await spare.release()))) throw error;
-        await file.write(buffers, position);
-      }
-    },
+  const spared = async (write: () => Promise<void>): Promise<void> => {
+    try {
+      await write();
+    } catch (error) {
+      if (!(error instanceof DiskError && error.isFull && (await spare.release()))) throw error;
+      await write();
+    }
   };
-}
-
-function methodsOf(file: DiskFile): DiskFile {
   return {
-    path: file.path,
-    write: (buffers, position) => file.write(buffers, position),
-    read: (position, length, into) => file.read(position, length, into),
-    datasync: () => file.datasync(),
-    size: () => file.size(),
-    allocate: (size) => file.allocate(size),
-    truncate: (size) => file.truncate(size),
-    close: () => file.close(),
+    ...fileMethods(file),
+    write: (buffers, position) => spared(() => file.write(buffers, position)),
+    // Unlike a sync by itself this can be tried again: every byte that it is about is written anew.
+    writeSynced: (bytes, position) => spared(() => file.writeSynced(bytes, position)),
   };
 }

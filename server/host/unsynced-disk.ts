@@ -1,4 +1,5 @@
 import type { Disk, DiskFile } from "../ports/disk.ts";
+import { fileMethods } from "../ports/file-methods.ts";
 
 /**
  * A disk that is never waited for (--unsafe-no-fsync): writes are handed to the system and that is that. A power cut
@@ -14,16 +15,13 @@ export function unsyncedDisk(disk: Disk): Disk {
 
 function unsyncedFile(file: DiskFile): DiskFile {
   return {
-    path: file.path,
-    write: (buffers, position) => file.write(buffers, position),
-    read: (position, length, into) => file.read(position, length, into),
+    ...fileMethods(file),
+    writeSynced: (bytes, position) => file.write([bytes], position),
     datasync: () => Promise.resolve(),
-    size: () => file.size(),
     // Blocks are reserved to make later syncs quick.
     allocate: async (size) => {
       if ((await file.size()) < size) await file.truncate(size);
     },
-    truncate: (size) => file.truncate(size),
-    close: () => file.close(),
+    fillHole: () => Promise.resolve(),
   };
 }

@@ -4,6 +4,11 @@ export interface DiskFile {
   /** Writes all the buffers one after the other from `position` on. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>;
   /**
+   * Like `write`, and these bytes are on disk when it resolves; those of earlier writes need not be. It takes one call to the system
+   * where `write` and `datasync` take two.
+   */
+  writeSynced(bytes: Uint8Array, position: number): Promise<void>;
+  /**
    * Up to `length` bytes from `position`; shorter only at the end of the file. They are a view on `into` if it is
    * given (at least `length` bytes, not to be touched meanwhile): whoever reads much keeps its memory steady so.
    */
@@ -13,6 +18,8 @@ export interface DiskFile {
   size(): Promise<number>;
   /** Reserves space and sets the size; new bytes read as zero. */
   allocate(size: number): Promise<void>;
+  /** Gives blocks to a hole in the file, so that syncs there need no new metadata. A disk that is full may leave it a hole. */
+  fillHole(position: number, length: number): Promise<void>;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -26,10 +26,11 @@ export class SegmentPreparer {
   }
 
   /** The next segment, under its temporary name. Space is reserved only if it was begun early enough. */
-  async take(): Promise<{ readonly file: DiskFile; readonly path: string }> {
+  async take(): Promise<{ readonly file: DiskFile; readonly path: string; readonly isReserved: boolean }> {
+    const isReserved = this.#next !== undefined;
     const next = this.#next ?? this.#make(false);
     this.#next = undefined;
-    return { file: await next, path: this.#path };
+    return { file: await next, path: this.#path, isReserved };
   }
 
   /** Removes what was prepared, also by an earlier process. */

@@ -27,6 +27,13 @@ export const SEGMENT_BYTES = 64 * 1000 * 1000;
 /** Appends beyond this wait for the next write. */
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
+/**
+ * A segment that was not reserved gets its blocks so far ahead of the log, once less than a quarter of that is left. A sync into new blocks
+ * has to write metadata as well, and takes several times as long.
+ */
+const FILL_BYTES = 256 * 1024;
+const FILL_MARGIN_BYTES = FILL_BYTES / 4;
+
 /** How much of a segment is copied at a time. */
 const COPY_STEP_BYTES = 1024 * 1024;
 
@@ -102,6 +109,10 @@ export class Wal {
   #segments: readonly SegmentName[];
   #file: DiskFile;
   #offset: number;
+  /** Up to here the segment has its blocks. */
+  #filledEnd = 0;
+  /** Something was written that no sync has followed. */
+  #hasUnsynced = true;
   #hardState: HardState;
   #deferred: HardState | undefined;
   #lastIndex: Index;
@@ -288,14 +299,29 @@ export class Wal {
   }
 
   async #write(batch: readonly Waiting[]): Promise<void> {
-    if (this.#writer.length > 0) await this.#file.write([this.#writer.bytes], this.#offset);
-    this.#offset += this.#writer.length;
+    const { bytes } = this.#writer;
+    const position = this.#offset;
+    this.#offset += bytes.length;
     const isFull = this.#offset >= this.#segmentBytes;
-    if (isFull) await this.#file.truncate(this.#offset);
-    if (isFull || batch.some(({ append }) => append.sync)) await this.#file.datasync();
+    const isSynced = isFull || batch.some(({ append }) => append.sync);
+    if (isSynced && !isFull && !this.#hasUnsynced) await this.#file.writeSynced(bytes, position);
+    else {
+      if (bytes.length > 0) await this.#file.write([bytes], position);
+      if (isFull) await this.#file.truncate(this.#offset);
+      if (isSynced) await this.#file.datasync();
+      this.#hasUnsynced = !isSynced && (this.#hasUnsynced || bytes.length > 0);
+    }
     for (const { resolve } of batch) resolve();
-    if (isFull) await this.#cut();
-    else if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
+    if (isFull) return this.#cut();
+    if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
+    // Large batches would be written twice, for little gain.
+    if (this.#filledEnd - this.#offset < FILL_MARGIN_BYTES && bytes.length < FILL_MARGIN_BYTES) await this.#fill();
+  }
+
+  async #fill(): Promise<void> {
+    const from = Math.max(this.#filledEnd, this.#offset);
+    this.#filledEnd = Math.min(from + FILL_BYTES, this.#segmentBytes);
+    if (this.#filledEnd > from) await this.#file.fillHole(from, this.#filledEnd - from);
   }
 
   /** Goes on in a new segment. It gets its name only once its head is on disk, so a crash leaves it whole or unseen. */
@@ -307,7 +333,7 @@ export class Wal {
     writer.chain();
     writer.metadata(this.#metadata);
     if (!isEmpty(this.#hardState)) writer.hardState(this.#hardState);
-    const { file, path } = await this.#preparer.take();
+    const { file, path, isReserved } = await this.#preparer.take();
     await file.write([writer.bytes], 0);
     await file.datasync();
     await file.close();
@@ -316,6 +342,7 @@ export class Wal {
     await this.#disk.syncFolder(this.#folder);
     this.#file = await this.#disk.open(finalPath, "existing");
     this.#offset = writer.length;
+    this.#filledEnd = isReserved ? this.#segmentBytes : 0;
     this.#segments = [...this.#segments, name];
   }
 }

@@ -1,15 +1,15 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster } from "../support/cluster.ts";
 import type { ServerBinary } from "../support/server-binary.ts";
+import { SYNC_CALLS, systemCalls } from "../support/system-calls.ts";
 import { benchmark } from "./benchmark-tool.ts";
 
-const STRACE = ["strace", "-D", "-f", "--seccomp-bpf", "-e", "trace=fdatasync,fsync", "-o"];
+const STRACE = ["strace", "-D", "-f", "--seccomp-bpf", "-e", `trace=${SYNC_CALLS}`, "-o"];
 
 /** What the disk of the leader had to do for puts of 100 clients. */
 export interface SyncCount {
   readonly puts: number;
-  /** Calls of fsync and fdatasync while they ran, of every kind of file. */
+  /** Syncs while they ran, of every kind of file. */
   readonly syncs: number;
   readonly perPut: number;
 }
@@ -36,7 +36,6 @@ export async function syncsPerPut(binary: ServerBinary, size: number, puts: numb
   }
 }
 
-/** Calls, not lines: one that another thread interrupts has a second line, "resumed". */
 function syncsIn(trace: string): number {
-  return readFileSync(trace, "utf8").match(/\bf(?:data)?sync\(/g)?.length ?? 0;
+  return systemCalls(trace).filter(({ isSync }) => isSync).length;
 }

@@ -1,16 +1,23 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
 import type { ServerBinary } from "../support/server-binary.ts";
+import { SYNC_CALLS, systemCalls, type SystemCall } from "../support/system-calls.ts";
 import type { Verdicts } from "../support/verdicts.ts";
 
 /** Where strace writes, in the member's folder. */
 const TRACE = "trace";
-const OLD_VALUE = "what-the-reply-carries";
-const NEW_VALUE = "what-the-log-must-hold";
+const TRACED = `${SYNC_CALLS},write,writev,pwritev,pwritev2,sendto,sendmsg`;
+/** The first put comes after a pause, in which the commit index was written without a sync; the others follow it at once. */
+const PUTS = 3;
+
+/** The bytes by which the write and the reply of a put are known. */
+interface Marks {
+  readonly written: string;
+  readonly replied: string;
+}
 
 /**
  * A lone put under strace: its bytes go to a file of the log, that file is synced, and only then the reply leaves. The
@@ -20,23 +27,34 @@ export async function lonePut(binary: ServerBinary, verdicts: Verdicts): Promise
   const cluster = await Cluster.create({
     binary,
     size: 1,
-    wrapper: ({ folder }) =>
-      [
-        "strace -D -f -y -s 65536 -e trace=fdatasync,fsync,write,writev,pwrite64,pwritev,pwritev2,sendto,sendmsg".split(
-          " ",
-        ),
-        ["-o", join(folder, TRACE)],
-      ].flat(),
+    wrapper: ({ folder }) => [
+      "strace",
+      "-D",
+      "-f",
+      "-y",
+      "-s",
+      "65536",
+      "-e",
+      `trace=${TRACED}`,
+      "-o",
+      join(folder, TRACE),
+    ],
   });
   try {
     await cluster.start();
     const { client, folder } = cluster.member(0);
-    await client.put("lone", OLD_VALUE);
+    const puts = Array.from({ length: PUTS }, (_, i) => ({
+      written: `value-${String(i + 1)}`,
+      replied: `value-${String(i)}`,
+    }));
+    await client.put("lone", "value-0");
     await sleep(1000);
-    await client.call(KV.method.put, { key: bytes("lone"), value: bytes(NEW_VALUE), prevKv: true });
+    for (const { written } of puts)
+      await client.call(KV.method.put, { key: bytes("lone"), value: bytes(written), prevKv: true });
     await sleep(200);
     await cluster.member(0).kill();
-    judge(readFileSync(join(folder, TRACE), "latin1").split("\n"), verdicts);
+    const calls = systemCalls(join(folder, TRACE));
+    for (const marks of puts) judge(calls, marks, verdicts);
   } finally {
     await cluster.destroy();
   }
@@ -44,30 +62,23 @@ export async function lonePut(binary: ServerBinary, verdicts: Verdicts): Promise
 
 const WAL_FILE = /<[^>]*\.wal>/;
 
-function judge(lines: readonly string[], verdicts: Verdicts): void {
-  const written = lines.findIndex((line) => line.includes(NEW_VALUE) && WAL_FILE.test(line));
-  verdicts.check(written >= 0, "strace: a lone put is written to the log");
-  const reply = lines.findIndex((line, at) => at > written && line.includes(OLD_VALUE) && /<socket:|<TCP/.test(line));
-  verdicts.check(reply > written, "strace: the reply with the previous value is written to a socket, after the log");
-  const synced = lines.findIndex((line, at) => at > written && isSyncBegun(line));
-  const done = synced < 0 ? -1 : syncDone(lines, synced);
-  verdicts.check(
-    written >= 0 && done >= 0 && done < reply,
-    "strace: fdatasync of the log returns between the write and the reply of a lone put",
+function judge(calls: readonly SystemCall[], { written, replied }: Marks, verdicts: Verdicts): void {
+  const write = calls.find(({ text }) => text.includes(written) && WAL_FILE.test(text));
+  const reply = calls.find(({ text }) => text.includes(replied) && /<socket:|<TCP/.test(text));
+  const sync = calls.find(
+    (call) =>
+      call.isSync &&
+      WAL_FILE.test(call.text) &&
+      write &&
+      (call === write || call.begun > write.done) &&
+      covers(call, write),
   );
-  if (done < 0 || done >= reply) console.log(lines.slice(Math.max(0, written), reply + 1).join("\n"));
+  const isInOrder = sync !== undefined && reply !== undefined && sync.done < reply.begun;
+  verdicts.check(isInOrder, `strace: "${written}" is written to the log and synced, and only then the reply leaves`);
+  if (!isInOrder) console.log({ write, sync, reply });
 }
 
-function isSyncBegun(line: string): boolean {
-  return /\bf(data)?sync\(/.test(line) && WAL_FILE.test(line);
-}
-
-/** Where the call returned: on its own line or, if another thread came between, on a later one of its thread. */
-function syncDone(lines: readonly string[], begun: number): number {
-  const line = lines[begun] ?? "";
-  if (!line.includes("<unfinished ...>")) return line.endsWith("= 0") ? begun : -1;
-  const thread = line.split(" ", 1)[0] ?? "";
-  return lines.findIndex(
-    (other, at) => at > begun && other.startsWith(`${thread} `) && /<\.\.\. f(data)?sync resumed>.*= 0$/.test(other),
-  );
+/** A write with O_DSYNC brings only its own bytes to the disk. */
+function covers(sync: SystemCall, write: SystemCall): boolean {
+  return sync === write || !sync.text.startsWith("pwrite");
 }

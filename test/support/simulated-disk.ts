@@ -76,6 +76,16 @@ export class SimulatedDisk implements Disk {
         await guard("write");
         apply(node, { kind: "write", position, bytes: concatBytes(buffers) });
       },
+      async writeSynced(bytes, position) {
+        await guard("write");
+        const change: Change = { kind: "write", position, bytes: bytes.slice() };
+        apply(node, change);
+        await guard("datasync");
+        // What was written elsewhere stays as uncertain as it was.
+        node.synced = changed(node.synced, change);
+        node.unsynced = node.unsynced.filter((other) => !isWithin(other, position, bytes.length));
+      },
+      fillHole: () => guard("fillHole"),
       async read(position, length, into) {
         await guard("read");
         const bytes = node.current.slice(position, position + length);
@@ -214,6 +224,12 @@ function tornWrite(content: Uint8Array, position: number, bytes: Uint8Array, ran
     torn = changed(torn, { kind: "write", position: position + cut, bytes: bytes.subarray(cut, cuts[i + 1]) });
   }
   return torn;
+}
+
+function isWithin(change: Change, position: number, length: number): boolean {
+  return (
+    change.kind === "write" && change.position >= position && change.position + change.bytes.length <= position + length
+  );
 }
 
 function apply(node: FileNode, change: Change): void {

@@ -1,15 +1,15 @@
-import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster } from "../../support/cluster.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+import { SYNC_CALLS, systemCalls } from "../../support/system-calls.ts";
 
 const WRITES = 50;
 
 /** Writes one after the other and kills the process; says how often the log was synced and what is there afterwards. */
 async function writeAndKill(...flags: string[]): Promise<{ readonly syncs: number; readonly found: bigint }> {
   // -D: the tracer is the child, so that the server is who is killed.
-  const trace = ["strace", "-D", "-f", "-y", "-e", "trace=fdatasync,fsync", "-o"];
+  const trace = ["strace", "-D", "-f", "-y", "-e", `trace=${SYNC_CALLS}`, "-o"];
   const cluster = await Cluster.create({
     binary: serverBinary("source"),
     size: 1,
@@ -21,8 +21,8 @@ async function writeAndKill(...flags: string[]): Promise<{ readonly syncs: numbe
   await cluster.start();
   for (let i = 0; i < WRITES; i++) await member.client.put(`key${String(i)}`, "value");
   await member.kill();
-  const lines = readFileSync(`${member.folder}/trace`, "utf8").split("\n");
-  const syncs = lines.filter((line) => /sync\(.*\/member\/wal\/(?!lock)/.test(line)).length;
+  const calls = systemCalls(`${member.folder}/trace`);
+  const syncs = calls.filter(({ isSync, text }) => isSync && /\/member\/wal\/(?!lock)/.test(text)).length;
   await cluster.start();
   const { count } = await member.client.range({ key: bytes("key"), rangeEnd: bytes("kez"), countOnly: true });
   return { syncs, found: count };

@@ -53,6 +53,18 @@ function processFile(file: DiskFile, process: SimulatedProcess, faults: DiskFaul
       await process.gate("write", path);
       await file.write(buffers, position);
     },
+    async writeSynced(bytes, position) {
+      await process.gate("write", path);
+      // A crash may come between the two halves.
+      await file.write([bytes], position);
+      await process.gate("datasync", path);
+      if (!faults.doesSyncLie) await file.writeSynced(bytes, position);
+      await process.gate("datasynced", path);
+    },
+    async fillHole(position, length) {
+      await process.gate("allocate", path);
+      await file.fillHole(position, length);
+    },
     async read(position, length, into) {
       await process.gate("read", path);
       return into ? file.read(position, length, into) : file.read(position, length);

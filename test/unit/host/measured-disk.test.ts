@@ -13,11 +13,13 @@ test("writes and syncs of the log's segments are measured, other files are not",
   for (const [name, expected] of [
     ["0.tmp", [0, 0, 0]],
     ["snapshot.db", [0, 0, 0]],
-    ["0000000000000000-0000000000000000.wal", [1, 1, 5]],
+    ["0000000000000000-0000000000000000.wal", [1, 2, 9]],
   ] as const) {
     const file = await disk.open(join(folder, name), "create");
     await file.write([new Uint8Array(2), new Uint8Array(3)], 0);
     await file.datasync();
+    await file.writeSynced(new Uint8Array(4), 0);
+    await file.fillHole(4, 1);
     expect(await file.read(0, 10), name).toHaveLength(5);
     await file.close();
     expect(counts(), name).toEqual(expected);

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { symlinkSync } from "node:fs";
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/node-disk.ts";
@@ -93,3 +93,16 @@ function lockInAnotherProcess(path: string, then = ""): string {
   expect(run.stderr).toBe("");
   return run.stdout;
 }
+
+test("a synced write goes to the file that was opened, whatever has its name by now, and leaves no descriptor", async () => {
+  const folder = tempFolder();
+  const descriptors = readdirSync("/dev/fd").length;
+  const file = await nodeDisk.open(join(folder, "f"), "create");
+  await nodeDisk.rename(join(folder, "f"), join(folder, "g"));
+  writeFileSync(join(folder, "f"), "");
+  await file.writeSynced(bytes(1, 2, 3).subarray(1), 1);
+  await file.fillHole(3, 2);
+  await file.close();
+  expect([[...readFileSync(join(folder, "f"))], [...readFileSync(join(folder, "g"))]]).toEqual([[], [0, 2, 3, 0, 0]]);
+  expect(readdirSync("/dev/fd")).toHaveLength(descriptors);
+});

@@ -1,9 +1,12 @@
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { nodeDisk } from "../../../server/host/node-disk.ts";
 import type { Entry, HardState } from "../../../server/proto/raft-message.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { WalError } from "../../../server/wal/wal-error.ts";
 import { Wal, walExists } from "../../../server/wal/wal.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
 
 const folder = "/data/member/wal";
 const metadata = Uint8Array.of(8, 1, 16, 2);
@@ -92,9 +95,9 @@ test("a lone append that wants a sync costs one write and one sync", async () =>
   const { disk, wal } = await newWal();
   const counts = counted(disk);
   await wal.append({ entries: [entry(1)], hardState: state(0), sync: true });
-  expect(Object.fromEntries(counts)).toEqual({ write: 1, datasync: 1 });
+  expect(Object.fromEntries(counts)).toEqual({ write: 1, datasync: 1, fillHole: 1 });
   await wal.append({ entries: [], hardState: state(1), sync: false });
-  expect(Object.fromEntries(counts)).toEqual({ write: 2, datasync: 1 });
+  expect(Object.fromEntries(counts)).toEqual({ write: 2, datasync: 1, fillHole: 1 });
 });
 
 test("all that arrives during a sync shares the next one, in order", async () => {
@@ -293,4 +296,30 @@ test("a deferred hard state costs no write, and is written with whatever comes n
   await wal.append({ entries: [], snapshot: { index: 1, term: 1, confState }, sync: true });
   await wal.close();
   expect((await Wal.open(disk, folder, { from })).hardState).toEqual(state(1));
+});
+
+test("a synced append also brings to the disk what was written before it without a sync", async () => {
+  const { disk, wal } = await newWal();
+  await wal.append({ entries: [entry(1)], sync: true });
+  await wal.append({ entries: [entry(2)], sync: true });
+  await wal.append({ entries: [], hardState: state(2), sync: false });
+  await wal.append({ entries: [], sync: false });
+  await wal.append({ entries: [entry(3)], sync: true });
+  await wal.append({ entries: [entry(4)], sync: true });
+  const opened = await Wal.open(disk.cutPower(), folder, { from });
+  expect(opened).toMatchObject({ entries: [1, 2, 3, 4].map((index) => entry(index)), hardState: state(2) });
+});
+
+test("on a real disk, the zeros ahead of the log never cover a record", async () => {
+  const real = join(tempFolder(), "wal");
+  const wal = await Wal.create(nodeDisk, real, { metadata, segmentBytes: 1_500_000 });
+  // Some are larger than what is filled at a time.
+  const entries = Array.from({ length: 200 }, (_, i) => entry(i + 1, i % 50 === 20 ? 300_000 : 9000));
+  for (const each of entries) await wal.append({ entries: [each], sync: true });
+  await wal.close();
+  const opened = await Wal.open(nodeDisk, real, { from });
+  await opened.wal.close();
+  expect(opened.entries.map(({ index, data }) => [index, data?.length])).toEqual(
+    entries.map(({ index, data }) => [index, data?.length]),
+  );
 });

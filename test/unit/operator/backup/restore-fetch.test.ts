@@ -13,6 +13,7 @@ import { dataFolder } from "../../../../server/volume/data-folder.ts";
 import { judgeVolume } from "../../../../server/volume/volume.ts";
 import { readVolume } from "../../../../server/volume/volume-files.ts";
 import type { Disk, DiskFile } from "../../../../server/ports/disk.ts";
+import { fileMethods } from "../../../../server/ports/file-methods.ts";
 import { goldenFile } from "../../../support/golden.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
@@ -265,10 +266,8 @@ function mortalDisk(changesMax: number) {
 
 function mortalFile(file: DiskFile, alive: <T>(change: () => Promise<T>) => Promise<T>): DiskFile {
   return {
-    path: file.path,
-    read: (...args) => file.read(...args),
-    size: () => file.size(),
-    close: () => file.close(),
+    ...fileMethods(file),
+    writeSynced: (...args) => alive(() => file.writeSynced(...args)),
     write: (...args) => alive(() => file.write(...args)),
     datasync: () => alive(() => file.datasync()),
     allocate: (size) => alive(() => file.allocate(size)),

@@ -6,6 +6,7 @@ import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { nodeDisk } from "../../../../server/host/node-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
+import { fileMethods } from "../../../../server/ports/file-methods.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -91,13 +92,7 @@ test("the data are synced before they have their name, and the name after", asyn
         await file.datasync();
       };
       return {
-        path: file.path,
-        write: (...args) => file.write(...args),
-        read: (...args) => file.read(...args),
-        size: () => file.size(),
-        allocate: (size) => file.allocate(size),
-        truncate: (size) => file.truncate(size),
-        close: () => file.close(),
+        ...fileMethods(file),
         datasync,
       };
     },
