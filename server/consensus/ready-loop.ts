@@ -10,6 +10,7 @@ import type { Ready } from "../raft/ready.ts";
 import type { Wal } from "../wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
 import type { HeartbeatPace } from "./heartbeat-pace.ts";
+import { joinedMessages } from "./joined-messages.ts";
 import type { StuckDisk } from "./stuck-disk.ts";
 
 /** Batches of proposals that are taken in one turn. */
@@ -58,6 +59,9 @@ export class ReadyLoop {
   #retry: Timer | undefined;
   /** As it was made known last. */
   #leader: NodeId = NO_NODE;
+  /** What leaves with the next Ready, or when this turn ends: one write for each peer. */
+  #outgoing: Message[] = [];
+  #lastAcknowledgement: Message | undefined;
 
   constructor(options: ReadyLoopOptions) {
     this.#options = options;
@@ -108,6 +112,7 @@ export class ReadyLoop {
       this.#propose();
     }
     this.#dispatchAll();
+    this.#send();
   }
 
   #dispatchAll(): void {
@@ -134,7 +139,7 @@ export class ReadyLoop {
 
   /** Hands out one Ready: what may go at once goes at once, what is a promise waits for the disk. */
   #dispatch(ready: Ready): void {
-    const { raft, client, network, clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
+    const { raft, client, clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
     client.onStatus?.(raft.basicStatus());
     if (ready.softState) {
       this.#leader = ready.softState.leader;
@@ -142,18 +147,26 @@ export class ReadyLoop {
       onSoftState(ready.softState.leader, ready.softState.role === "leader");
     }
     for (const { context, index } of ready.readStates) onReadState(context, index);
-    const outgoing: Message[] = [];
+    let committed: Message | undefined;
     for (const message of ready.messages) {
       if (message.to === LOCAL_APPEND_TARGET) this.#append(message);
-      else if (message.to === LOCAL_APPLY_TARGET) this.#apply(message);
+      else if (message.to === LOCAL_APPLY_TARGET) committed = message;
       else if (message.type === MessageType.Snap) onSendSnapshot(message);
       else {
         heartbeats?.onSending(message, clock);
-        outgoing.push(message);
+        this.#outgoing.push(message);
       }
     }
     // A leader may send before its own fsync: it is one vote among many (Raft thesis 10.2.1).
-    if (outgoing.length > 0) network.send(outgoing);
+    this.#send();
+    if (committed) this.#apply(committed);
+  }
+
+  #send(): void {
+    if (this.#outgoing.length === 0) return;
+    const messages = joinedMessages(this.#outgoing);
+    this.#outgoing = [];
+    this.#options.network.send(messages);
   }
 
   #append(message: Message): void {
@@ -204,7 +217,7 @@ export class ReadyLoop {
     if (message.snapshot) log.applySnapshot(message.snapshot);
     log.append(message.entries);
     log.setHardState(this.#hardState);
-    this.#deliver(message.responses);
+    this.#deliver(message);
   }
 
   #apply(message: Message): void {
@@ -213,20 +226,33 @@ export class ReadyLoop {
       done: () => {
         if (this.#isStopped) return;
         this.#options.onApplied();
-        this.#deliver(message.responses);
+        this.#deliver(message);
       },
     });
   }
 
-  #deliver(responses: readonly Message[]): void {
-    const { selfId, raft, network } = this.#options;
-    const outgoing: Message[] = [];
-    for (const response of responses) {
+  #deliver(done: Message): void {
+    const { selfId, raft } = this.#options;
+    for (const response of done.responses) {
       if (response.to === selfId) raft.step(response);
-      else outgoing.push(response);
+      else if (this.#isNeedless(response, done)) continue;
+      else {
+        if (response.type === MessageType.AppResp) this.#lastAcknowledgement = response;
+        this.#outgoing.push(response);
+      }
+      this.schedule();
     }
-    if (outgoing.length > 0) network.send(outgoing);
-    this.schedule();
+  }
+
+  /**
+   * An append that only tells of a commit would be answered with the acknowledgement that led to it, once more. If the leader does wait
+   * for that, it asks again after the next heartbeat; the commit is no news then, and it is answered.
+   */
+  #isNeedless({ type, to, term, index, reject }: Message, written: Message): boolean {
+    const last = this.#lastAcknowledgement;
+    const isCommitAlone = written.commit > 0 && written.entries.length === 0 && !written.snapshot;
+    if (!isCommitAlone || type !== MessageType.AppResp || reject || !last || last.reject) return false;
+    return last.to === to && last.term === term && last.index === index;
   }
 }
 

@@ -1,6 +1,7 @@
 import { assert } from "../base/assert.ts";
 import { concatBytes } from "../base/bytes.ts";
 import { NO_NODE, type Index, type NodeId, type Term } from "../base/ids.ts";
+import { Slab } from "../base/slab.ts";
 import { decodeEntry, decodeMessage, entrySize, messageSize, writeEntry, writeMessage } from "../proto/raft-codec.ts";
 import { type Entry, type Message, MessageType } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
@@ -20,6 +21,9 @@ export const MAX_FRAME_BYTES = 512 * 1024 * 1024;
 const LINK_HEARTBEAT = 0;
 const APPEND_ENTRIES = 1;
 const WHOLE_MESSAGE = 2;
+
+/** Memory of its own would cost a small frame more than all its encoding. */
+const frames = new Slab();
 
 /** Keeps an idle msgappv2 stream alive. */
 export const MSGAPP_LINK_HEARTBEAT: Uint8Array = Uint8Array.of(LINK_HEARTBEAT);
@@ -240,20 +244,19 @@ export class MsgAppDecoder {
 }
 
 function frameWriter(size: number): WireWriter {
-  return new WireWriter(new Uint8Array(size));
+  return new WireWriter(frames.take(size));
 }
 
 function writeLength(writer: WireWriter, value: number): void {
-  const view = new DataView(writer.buffer.buffer, writer.buffer.byteOffset);
-  view.setUint32(writer.position, Math.floor(value / 0x100000000));
-  view.setUint32(writer.position + 4, value % 0x100000000);
-  writer.position += 8;
+  const high = Math.floor(value / 0x100000000);
+  for (let shift = 24; shift >= 0; shift -= 8) writer.byte(high >>> shift);
+  for (let shift = 24; shift >= 0; shift -= 8) writer.byte(value >>> shift);
 }
 
 function readLength(buffer: Uint8Array, position: number): number | undefined {
   if (buffer.length - position < 8) return undefined;
-  const view = new DataView(buffer.buffer, buffer.byteOffset);
-  const value = view.getUint32(position) * 0x100000000 + view.getUint32(position + 4);
+  let value = 0;
+  for (let at = position; at < position + 8; at++) value = value * 256 + (buffer[at] ?? 0);
   if (!Number.isSafeInteger(value)) throw new WireError("a length exceeds 2^53");
   return value;
 }
@@ -264,5 +267,5 @@ function readBody(buffer: Uint8Array, start: number, position: number): Uint8Arr
   if (length === undefined) return position + 8 - start;
   const from = position + 8;
   if (length > buffer.length - from) return from + length - start;
-  return buffer.subarray(from, from + length);
+  return new Uint8Array(buffer.buffer, buffer.byteOffset + from, length);
 }

@@ -1,9 +1,9 @@
 import type { ServerResponse } from "node:http";
 import { must } from "../base/assert.ts";
-import { concatBytes } from "../base/bytes.ts";
 import type { Index } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Message } from "../proto/raft-message.ts";
+import { writeChunk, type Chunk } from "./body-chunk.ts";
 import { cutConnection } from "./cut-connection.ts";
 import {
   encodeMessageFrame,
@@ -24,8 +24,6 @@ export const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 const SOCKET_WINDOW_BYTES = 1024 * 1024;
 /** A peer that takes nothing for so long is hung up on (etcd's connection write deadline). */
 const WRITE_DEADLINE_MS = 5000;
-/** Up to this size frames are copied together; larger ones are handed over as they are. */
-const COPY_LIMIT_BYTES = 64 * 1024;
 
 interface Connection {
   readonly response: ServerResponse;
@@ -45,6 +43,8 @@ export class StreamWriter {
   #connection: Connection | undefined;
   #queue: (readonly Uint8Array[])[] = [];
   #queuedBytes = 0;
+  /** The last flush has left something in the queue. */
+  #isBackedUp = false;
   /** Since when the socket has taken nothing although it was given something. */
   #busySinceMs: number | undefined;
 
@@ -79,11 +79,9 @@ export class StreamWriter {
     const onTaken = (): void => {
       if (this.#connection?.response !== response) return;
       this.#busySinceMs = response.writableLength > 0 ? this.#clock.monotonicMs() : undefined;
+      if (this.#isBackedUp) this.flush();
     };
     this.#connection = { response, appends: new MsgAppEncoder(), onTaken };
-    response.on("drain", () => {
-      if (this.#connection?.response === response) this.flush();
-    });
     response.on("error", () => undefined);
     response.on("close", () => {
       if (this.#connection?.response === response) this.#drop();
@@ -111,8 +109,9 @@ export class StreamWriter {
     while (this.#queue.length > 0 && response.writableLength < SOCKET_WINDOW_BYTES) {
       const batch = this.#takeBatch();
       written += batch.bytes;
-      write(response, batch, onTaken);
+      writeChunk(response, batch, onTaken);
     }
+    this.#isBackedUp = this.#queue.length > 0;
     this.#noteBusy(response);
     return written;
   }
@@ -122,7 +121,8 @@ export class StreamWriter {
     // Bytes under way are a sign of life as well.
     if (!this.#connection || this.#connection.response.writableLength > 0) return;
     const { response, onTaken } = this.#connection;
-    response.write(this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied), onTaken);
+    const frame = this.#kind === "msgapp" ? MSGAPP_LINK_HEARTBEAT : encodeLinkHeartbeat(applied);
+    writeChunk(response, { parts: [frame], bytes: frame.length }, onTaken);
     this.#noteBusy(response);
   }
 
@@ -155,12 +155,16 @@ export class StreamWriter {
   }
 
   /** The next frames, up to the size of the window. */
-  #takeBatch(): Batch {
+  #takeBatch(): Chunk {
+    const parts: Uint8Array[] = [];
     let count = 0;
     let bytes = 0;
-    while (count < this.#queue.length && bytes < SOCKET_WINDOW_BYTES) bytes += sizeOf(must(this.#queue[count++]));
-    const parts = this.#queue.slice(0, count).flat();
-    this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
+    while (count < this.#queue.length && bytes < SOCKET_WINDOW_BYTES) {
+      const frame = must(this.#queue[count++]);
+      bytes += sizeOf(frame);
+      for (const part of frame) parts.push(part);
+    }
+    this.#queue = this.#queue.slice(count);
     this.#queuedBytes -= bytes;
     return { parts, bytes };
   }
@@ -170,25 +174,8 @@ export class StreamWriter {
   }
 }
 
-interface Batch {
-  readonly parts: readonly Uint8Array[];
-  readonly bytes: number;
-}
-
 function sizeOf(parts: readonly Uint8Array[]): number {
   let bytes = 0;
   for (const part of parts) bytes += part.length;
   return bytes;
-}
-
-/** One chunk of the body and one write to the socket. */
-function write(response: ServerResponse, { parts, bytes }: Batch, onTaken: () => void): void {
-  const [only] = parts;
-  if (parts.length === 1 && only) response.write(only, onTaken);
-  else if (bytes <= COPY_LIMIT_BYTES) response.write(concatBytes(parts), onTaken);
-  else {
-    response.cork();
-    for (const part of parts) response.write(part, onTaken);
-    response.uncork();
-  }
 }

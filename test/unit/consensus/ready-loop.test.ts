@@ -200,11 +200,30 @@ describe("the ready loop", () => {
     expect(log.lastIndex()).toBe(0);
     writes[0]?.done.resolve();
     await settle();
-    expect(sent).toEqual([[heartbeat], [promise]]);
     expect(stepped).toEqual([own]);
     expect(log.lastIndex()).toBe(1);
     // What raft learned may make it wish more.
     expect(clock.scheduled).toBe(1);
+    clock.endTurn();
+    expect(sent).toEqual([[heartbeat], [promise]]);
+  });
+
+  /** Whether an acknowledgement leaves once a write is done. */
+  async function acknowledged(fields: Partial<Message>, response: Partial<Message>): Promise<boolean> {
+    const responses = [message({ type: MessageType.AppResp, term: 1, index: 3, ...response })];
+    turn({ messages: [append({ ...fields, responses })] });
+    writes.at(-1)?.done.resolve();
+    await settle();
+    clock.endTurn();
+    return sent.splice(0).length > 0;
+  }
+
+  test("an acknowledgement is not repeated for a commit alone, but when the leader asks again", async () => {
+    expect(await acknowledged({ entries: [1, 2, 3].map(entry), term: 1 }, {})).toBe(true);
+    expect(await acknowledged({ term: 1, commit: 1 }, {})).toBe(false);
+    expect(await acknowledged({}, {})).toBe(true);
+    expect(await acknowledged({ term: 2, commit: 2 }, { term: 2 })).toBe(true);
+    expect(await acknowledged({ term: 2, commit: 3 }, { term: 2, reject: true })).toBe(true);
   });
 
   test.each<[string, Partial<Message>, boolean]>([
@@ -291,6 +310,7 @@ describe("the ready loop", () => {
     turn({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
     writes[0]?.done.reject(full);
     await settle();
+    clock.endTurn();
     expect(failures).toEqual([full]);
     expect(sent).toEqual([]);
     expect(log.lastIndex()).toBe(0);
