@@ -1,4 +1,5 @@
 import { Worker } from "node:worker_threads";
+import { isLent } from "../base/lent-buffer.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";
@@ -75,8 +76,8 @@ export class JsonThread {
     this.#worker ??= this.#start();
     const { content } = this.#current.job;
     // To copy some hundred megabytes would hold up everybody else.
-    const isWhole = typeof content !== "string" && content.byteLength === content.buffer.byteLength;
-    this.#worker.postMessage(this.#current.job, isWhole ? [content.buffer as ArrayBuffer] : []);
+    const isOwn = typeof content !== "string" && (content.byteLength === content.buffer.byteLength || isLent(content));
+    this.#worker.postMessage(this.#current.job, isOwn ? [content.buffer as ArrayBuffer] : []);
   }
 
   #start(): Worker {

@@ -1,4 +1,5 @@
 import type { AnswerTaker } from "../base/answer-taker.ts";
+import { isLent } from "../base/lent-buffer.ts";
 import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
@@ -154,6 +155,7 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     const bytes = this.method.encode(message);
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, bytes.length);
     options.onSent?.(this.method, bytes.length);
+    if (!isLent(bytes)) options.onGarbage?.(bytes.length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
     this.#hasBegunAnswer = true;
     session.streams.send(this.stream, prefixOf(bytes.length));

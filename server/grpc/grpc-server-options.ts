@@ -28,4 +28,6 @@ export interface GrpcServerOptions {
   readonly onReceived?: (method: BoundMethod, bytes: number) => void;
   /** A response of so many bytes is on its way: what it was made of is garbage soon. */
   readonly onSent?: (method: BoundMethod, bytes: number) => void;
+  /** A message is in memory that is not used again. */
+  readonly onGarbage?: (bytes: number) => void;
 }

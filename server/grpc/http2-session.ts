@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { giveBack } from "../base/lent-buffer.ts";
 import { Connection } from "../http2/connection.ts";
 import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../rpc/call-account.ts";
@@ -128,8 +129,10 @@ export class Http2Session<Owner> implements Session<Owner> {
 
   #write(): void {
     const parts = this.#connection.take();
+    const spent = this.streams.sender.takeSpent();
     if (parts.length > 1) this.socket.cork();
-    for (const part of parts) this.socket.write(part);
+    let left = parts.length;
+    for (const part of parts) this.socket.write(part, --left === 0 && spent ? givingBack(spent) : undefined);
     if (parts.length > 1) this.socket.uncork();
   }
 
@@ -154,6 +157,13 @@ export class Http2Session<Owner> implements Session<Owner> {
   #tellMore(): void {
     if (this.#connection.tellMore()) setImmediate(() => this.#guarded(() => this.#tellMore()));
   }
+}
+
+/** For the last write that has views on borrowed buffers. After a failure nobody knows who still reads them. */
+function givingBack(spent: readonly Uint8Array[]): (error?: Error | null) => void {
+  return (error) => {
+    if (!error) for (const bytes of spent) giveBack(bytes);
+  };
 }
 
 /** One function for all, so that a turn's end makes no closure. */

@@ -1,4 +1,5 @@
 import { must } from "../base/assert.ts";
+import { isLent } from "../base/lent-buffer.ts";
 import { DEFAULT_WINDOW_BYTES, Flag, FrameType, MAX_FRAME_BYTES } from "./frame.ts";
 import type { HeaderEncoder } from "./header-encoder.ts";
 import type { HeaderField } from "./header-field.ts";
@@ -37,6 +38,7 @@ export class DataSender<Owner> {
   readonly #onEnd: (stream: Stream<Owner>) => void;
   /** Streams that have something to send and a window for it, in the order of their turns. */
   readonly #row = new Set<Stream<Owner>>();
+  readonly #spent: Uint8Array[] = [];
 
   /** `onSent` runs when a stream has nothing left that waits, `onEnd` when its last frame has been written. */
   constructor(
@@ -114,6 +116,11 @@ export class DataSender<Owner> {
     }
   }
 
+  /** Borrowed parts whose last frame has been written since the last call. The output has views on them until it has left. */
+  takeSpent(): readonly Uint8Array[] | undefined {
+    return this.#spent.length === 0 ? undefined : this.#spent.splice(0);
+  }
+
   /** Sends what fits into one frame of what waits on a stream, be it one part or many small ones. */
   #sendFrame(stream: Stream<Owner>): void {
     const waiting = must(stream.waiting, "a stream that has bytes to send holds them");
@@ -130,6 +137,7 @@ export class DataSender<Owner> {
       if (stream.sentOfFirst < part.length) break;
       stream.sentOfFirst = 0;
       this.heldBytes -= this.#costOf(part);
+      if (isLent(part)) this.#spent.push(part);
       sent++;
     }
     waiting.splice(0, sent);

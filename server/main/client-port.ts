@@ -148,10 +148,8 @@ export class ClientPort {
       guard: this.#guard,
       accounts: this.accounts,
       ...(onReceived && { onReceived }),
-      onSent: (method, bytes) => {
-        onSent?.(method, bytes);
-        collectYoungAfter(bytes);
-      },
+      ...(onSent && { onSent }),
+      onGarbage: collectYoungAfter,
       ...(services.onCallStart && { onCallStart: services.onCallStart }),
       ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
     });

@@ -18,8 +18,10 @@ export interface RecordCache {
   remember(revision: RevisionKey, record: Uint8Array): void;
 }
 
-/** Records gathered or fetched between two pauses. */
+/** Records that are fetched at a time. */
 const BATCH = 512;
+/** Batches between two pauses where memory has them all. */
+const CACHED_BATCHES = 4;
 /**
  * Bytes of fetched records that one read leaves in memory. A list that is asked for again and again is found there, at least
  * its beginning, and a read of everything does not throw out what is hot.
@@ -47,7 +49,7 @@ export function* recordsOf(
   }
   const all: Uint8Array[] = [];
   for (let from = 0; from < revisions.length; from += BATCH) {
-    if (from > 0) yield;
+    if (from > 0 && from % (CACHED_BATCHES * BATCH) === 0) yield;
     for (const record of yield* batchOf(cache, revisions.slice(from, from + BATCH), allowance)) all.push(record);
   }
   return all;

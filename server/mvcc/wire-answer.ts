@@ -1,5 +1,6 @@
 import { toBinary, type DescMessage } from "@bufbuild/protobuf";
 import { assert } from "../base/assert.ts";
+import { borrowBuffer } from "../base/lent-buffer.ts";
 import { atOnce, type Slices } from "../base/slices.ts";
 import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
 import { LEAST_CLAIM_BYTES, type Fetching } from "./fetching.ts";
@@ -19,30 +20,31 @@ export abstract class WireAnswer {
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
-  /** The message on the wire. */
-  get wire(): Uint8Array {
-    return this.#wire ?? atOnce(this.#write(atOnce(this.measure())));
+  /** The message on the wire. It belongs to the caller, who may give it back (`base/lent-buffer`): the next one gets another. */
+  takeWire(): Uint8Array {
+    const wire = this.#wire ?? atOnce(this.#write(atOnce(this.measure())));
+    this.#wire = undefined;
+    return wire;
   }
 
-  /** Makes `wire` with pauses, once there is room for it. */
-  *encode(): Fetching<Uint8Array> {
+  /** Makes that with pauses, once there is room for it. */
+  *encode(): Fetching<void> {
     const length = yield* this.measure();
     if (length >= LEAST_CLAIM_BYTES) yield length;
-    return yield* this.#write(length);
+    this.#wire = yield* this.#write(length);
   }
 
   *#write(length: number): Slices<Uint8Array> {
-    const writer = new WireWriter(Buffer.allocUnsafe(length));
+    const writer = new WireWriter(borrowBuffer(length));
     yield* this.writeTo(writer);
     assert(writer.position === length, "an answer is as long as was computed");
-    this.#wire = writer.buffer;
-    return this.#wire;
+    return writer.buffer;
   }
 }
 
 /** The codec of answers of which some know their form on the wire. */
 export function answerEncoder(schema: DescMessage): (answer: unknown) => Uint8Array {
-  return (answer) => (answer instanceof WireAnswer ? answer.wire : toBinary(schema, answer as never));
+  return (answer) => (answer instanceof WireAnswer ? answer.takeWire() : toBinary(schema, answer as never));
 }
 
 /** Bytes of records, each in a field of its own. */

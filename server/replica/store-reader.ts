@@ -117,10 +117,14 @@ export class StoreReader {
 
   async #drive<T>(work: Fetching<T>, first: IteratorResult<Needs, T>, { store, asker, claim }: Reading): Promise<T> {
     let step = first;
+    let hasTurnLeft = false;
     while (!step.done) {
       const needs = step.value;
       const records = typeof needs === "object" ? await this.fetch(needs, store) : undefined;
-      if (!records) await this.#turns.next(asker);
+      // A read claims room for its records, then for its answer. Both share a turn, or it would wait in the row with all its records.
+      const isSameTurn: boolean = hasTurnLeft && typeof needs === "number";
+      hasTurnLeft = !isSameTurn && typeof needs === "number";
+      if (!records && !isSameTurn) await this.#turns.next(asker);
       if (typeof needs === "number") await claim?.(needs);
       if (asker?.isCancelled) throw new DomainError("canceled");
       step = work.next(records);

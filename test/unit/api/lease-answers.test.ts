@@ -15,7 +15,7 @@ test.each([[[]], [[7n]], [[1n, -1n, 2n ** 62n, 300n]], [Array.from({ length: 12_
     const leases = ids.map((ID) => ({ ID }));
     const expected = toBinary(LeaseLeasesResponseSchema, create(LeaseLeasesResponseSchema, { header, leases }));
     const answer = new LeasesAnswer(header, ids);
-    expect(Buffer.from(answer.wire).equals(expected)).toBe(true);
+    expect(Buffer.from(answer.takeWire()).equals(expected)).toBe(true);
     expect(answer.leases.map(({ ID }) => ID)).toEqual(ids);
   },
 );
@@ -28,5 +28,5 @@ test.each([
   const numbers = { ID: 77n, TTL, grantedTTL: 60n };
   const message = create(LeaseTimeToLiveResponseSchema, { header, ...numbers, keys });
   const expected = toBinary(LeaseTimeToLiveResponseSchema, message);
-  expect(Buffer.from(new LeaseKeysAnswer(header, numbers, keys).wire).equals(expected)).toBe(true);
+  expect(Buffer.from(new LeaseKeysAnswer(header, numbers, keys).takeWire()).equals(expected)).toBe(true);
 });

@@ -337,7 +337,7 @@ describe("txn", () => {
       [2n, 1n],
     ];
     expect(told(answer)).toEqual(expected);
-    expect(told(fromBinary(TxnResponseSchema, answer.wire))).toEqual(expected);
+    expect(told(fromBinary(TxnResponseSchema, answer.takeWire()))).toEqual(expected);
   });
 
   test("nested compares are judged before anything is written", () => {

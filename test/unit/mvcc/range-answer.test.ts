@@ -75,8 +75,8 @@ describe("the answer to a range", () => {
       { header, count: records.length, more: false, strip: undefined, arrange: undefined },
       records,
     );
-    expect([...answer.encode()]).toEqual([answer.wire.length, undefined, undefined, undefined, undefined]);
-    expect(answer.wire.length).toBeGreaterThan(9000 * 20);
+    expect([...answer.encode()]).toEqual([answer.takeWire().length, undefined, undefined, undefined, undefined]);
+    expect(answer.takeWire().length).toBeGreaterThan(9000 * 20);
   });
 
   test("a message that was made otherwise is encoded, too", () => {

@@ -104,7 +104,7 @@ test("a message is what the generated codec makes of it", () => {
   expect(pieces).toHaveLength(2);
   for (const piece of pieces) {
     const message = new StreamedRange(piece as never);
-    expect(Buffer.from(message.wire).equals(toBinary(RangeStreamResponseSchema, message))).toBe(true);
+    expect(Buffer.from(message.takeWire()).equals(toBinary(RangeStreamResponseSchema, message))).toBe(true);
   }
 });
 

@@ -1,0 +1,108 @@
+import { once } from "node:events";
+import { connect, type ClientHttp2Session } from "node:http2";
+import { createServer, connect as connectTcp, type AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, onTestFinished, test } from "vitest";
+import { borrowBuffer } from "../../../server/base/lent-buffer.ts";
+import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
+import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { KV, type RangeRequest } from "../../../server/proto/gen/rpc_pb.js";
+import { bindService, type Implementation } from "../../../server/rpc/service.ts";
+import { strictGuard } from "../../support/strict-guard.ts";
+import { framed } from "./framed.ts";
+
+const ANSWER_BYTES = 70_000;
+const WINDOW_BYTES = 2 ** 30;
+
+/** A server whose answer is the first byte of the key, many times. */
+async function start(buffers: Set<ArrayBufferLike>): Promise<number> {
+  const encode = (request: unknown): Uint8Array => {
+    const bytes = borrowBuffer(ANSWER_BYTES).fill((request as RangeRequest).key[0] ?? 0);
+    buffers.add(bytes.buffer);
+    return bytes;
+  };
+  const echo = Object.fromEntries(KV.methods.map(({ localName }) => [localName, (request: unknown) => request]));
+  const methods = bindService(KV, echo as unknown as Implementation<typeof KV>, {
+    "/etcdserverpb.KV/Range": { encode },
+  });
+  const limits = {
+    maxReceiveBytes: 1000,
+    maxConcurrentStreams: 1000,
+    keepaliveTimeMs: Infinity,
+    keepaliveTimeoutMs: Infinity,
+  };
+  const server = new GrpcServer(methods, { ...limits, guard: strictGuard });
+  const http2 = server.serve.bind(server);
+  const listener = new SharedListener(
+    {
+      guard: strictGuard,
+      http1: () => undefined,
+      http2,
+      onRejected: () => undefined,
+    },
+    undefined,
+  );
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  onTestFinished(async () => {
+    listener.stopAccepting();
+    await server.stop(0);
+  });
+  return listener.port() ?? 0;
+}
+
+async function client(port: number): Promise<ClientHttp2Session> {
+  const settings = { initialWindowSize: WINDOW_BYTES };
+  const session = connect(`http://127.0.0.1:${String(port)}`, { settings, maxSessionMemory: 1000 });
+  session.on("error", () => undefined);
+  onTestFinished(() => session.destroy());
+  await once(session, "connect");
+  session.setLocalWindowSize(WINDOW_BYTES);
+  return session;
+}
+
+/** A way to the port on which nothing comes back until it is opened. */
+async function dam(port: number): Promise<{ readonly port: number; readonly open: () => void }> {
+  const opened = Promise.withResolvers<void>();
+  const server = createServer((near) => {
+    const far = near.pipe(connectTcp(port, "127.0.0.1"));
+    for (const socket of [near, far]) socket.on("error", () => undefined);
+    void opened.promise.then(() => far.pipe(near));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return { port: (server.address() as AddressInfo).port, open: opened.resolve };
+}
+
+async function isAnsweredRight(session: ClientHttp2Session, mark: number): Promise<boolean> {
+  const stream = session.request({
+    ":method": "POST",
+    ":path": "/etcdserverpb.KV/Range",
+    "content-type": "application/grpc",
+  });
+  stream.end(framed(Uint8Array.of(0x0a, 1, mark)));
+  return Buffer.concat(await stream.toArray())
+    .subarray(5)
+    .equals(Buffer.alloc(ANSWER_BYTES, mark));
+}
+
+test("the memory of an answer that has left is used for the next one", async () => {
+  const buffers = new Set<ArrayBufferLike>();
+  const session = await client(await start(buffers));
+  for (let mark = 0; mark < 20; mark++) expect(await isAnsweredRight(session, mark)).toBe(true);
+  expect(buffers.size).toBeLessThanOrEqual(2);
+});
+
+test("an answer that a full socket has not taken yet is not overwritten by others", async () => {
+  const port = await start(new Set());
+  const way = await dam(port);
+  const [slow, quick] = [await client(way.port), await client(port)];
+  const late: Promise<boolean>[] = [];
+  // One at a time, so that each is handed to the socket whole, until that is full.
+  for (let i = 0; i < 200; i++) {
+    late.push(isAnsweredRight(slow, i));
+    await sleep(1);
+    expect(await Promise.all([254, 255].map((mark) => isAnsweredRight(quick, mark)))).toEqual([true, true]);
+  }
+  way.open();
+  expect(await Promise.all(late)).not.toContain(false);
+}, 30_000);
