@@ -9,6 +9,9 @@ export const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
 /** What an entry costs besides its record: map slot and array object. */
 const ENTRY_OVERHEAD = 128;
 
+/** A cache that nobody asks keeps this part of what it may: the last writes, for a reader who may come. */
+const UNASKED_SHARE = 1 / 4;
+
 /**
  * Stored records (raw bytes) of recent and hot revisions, bounded in bytes. Two generations: what is used moves
  * to the young one; when that has half of the bytes, the old one is dropped as a whole and the young one becomes
@@ -20,6 +23,8 @@ export class ValueCache {
   #old = new Generation();
   #youngBytes = 0;
   #oldBytes = 0;
+  /** Generations that have begun since somebody last asked for a record. */
+  #unaskedTurns = Infinity;
 
   constructor(maxBytes: number = DEFAULT_CACHE_BYTES) {
     this.#maxYoungBytes = maxBytes / 2;
@@ -30,6 +35,7 @@ export class ValueCache {
   }
 
   get(main: Revision, sub: number): Uint8Array | undefined {
+    this.#unaskedTurns = 0;
     const record = this.#young.get(main, sub);
     if (record) return record;
     const old = this.#old.get(main, sub);
@@ -42,12 +48,14 @@ export class ValueCache {
   set(main: Revision, sub: number, record: Uint8Array): void {
     const bytes = record.length + ENTRY_OVERHEAD;
     if (bytes > this.#maxYoungBytes || this.#young.get(main, sub)) return;
-    if (this.#youngBytes + bytes > this.#maxYoungBytes) this.#turn();
+    const maxBytes = this.#maxYoungBytes * (this.#unaskedTurns < 2 ? 1 : UNASKED_SHARE);
+    if (this.#youngBytes > 0 && this.#youngBytes + bytes > maxBytes) this.#turn();
     this.#young.set(main, sub, record);
     this.#youngBytes += bytes;
   }
 
   #turn(): void {
+    this.#unaskedTurns++;
     this.#old = this.#young;
     this.#oldBytes = this.#youngBytes;
     this.#young = new Generation();

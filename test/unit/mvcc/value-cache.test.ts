@@ -50,3 +50,20 @@ test("records are found in whichever order they came, and in whichever part of a
     }),
   );
 });
+
+test("a cache that nobody asks stays small, and grows when somebody does", () => {
+  const cache = new ValueCache(100_000);
+  let main = 0;
+  const mostBytes = (isAsked: boolean): number => {
+    let most = 0;
+    for (let i = 0; i < 2000; i++) {
+      cache.set(++main, 0, new Uint8Array(100));
+      if (isAsked && i % 50 === 0) cache.get(1, 0);
+      if (i >= 1000) most = Math.max(most, cache.bytes);
+    }
+    return most;
+  };
+  expect(mostBytes(false)).toBeLessThanOrEqual(25_000);
+  expect(mostBytes(true)).toBeGreaterThan(95_000);
+  expect(mostBytes(false)).toBeLessThanOrEqual(25_000);
+});
