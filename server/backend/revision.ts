@@ -1,4 +1,5 @@
 import type { Revision } from "../base/ids.ts";
+import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
 
 /** Names one stored record: the transaction (`main`), the change within it (`sub`), and whether it is a deletion. */
@@ -23,9 +24,12 @@ export function encodeRevision(main: Revision, sub: number, isTombstone: boolean
   return row;
 }
 
+/** A small array of its own is moved out of V8's heap when LevelDB is handed it, which costs more than the lookup. */
+const rowKeys = new Slab();
+
 /** Where a record lies in the store: the prefix of bucket `key`, then the row key. */
 export function rowKey({ main, sub, isTombstone }: RevisionKey): Uint8Array {
-  const row = new Uint8Array(1 + (isTombstone ? TOMBSTONE_BYTES : REVISION_BYTES));
+  const row = rowKeys.take(1 + (isTombstone ? TOMBSTONE_BYTES : REVISION_BYTES));
   row[0] = KEY_PREFIX;
   writeRevision(row, 1, main, sub, isTombstone);
   return row;

@@ -4,14 +4,18 @@
  */
 export type ByteString = string;
 
-/** Up to this length JavaScript converts faster than a call into Node. */
+/** Up to these lengths JavaScript converts faster than a call into Node: to a string, and from one. */
+const MAX_APPLIED_LENGTH = 12;
 const MAX_SHORT_LENGTH = 128;
+
+/** What `toString("latin1")` calls. It takes any array, so no Buffer has to be made for it. */
+const { latin1Slice } = Buffer.prototype as { readonly latin1Slice: (this: Uint8Array) => string };
 
 /** The bytes as a byte string. */
 export function byteString(bytes: Uint8Array): ByteString {
-  return bytes.length <= MAX_SHORT_LENGTH
+  return bytes.length <= MAX_APPLIED_LENGTH
     ? Reflect.apply(String.fromCharCode, undefined, bytes)
-    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+    : latin1Slice.call(bytes);
 }
 
 /** Their order, for sorting. */

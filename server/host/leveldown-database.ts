@@ -18,9 +18,14 @@ export interface DatabaseOptions {
 
 /** Opens or creates a LevelDB; it holds an fcntl lock on its LOCK file until it is closed or the process ends. */
 export async function openDatabase(location: string, options: DatabaseOptions): Promise<LevelDown> {
-  const database = leveldown(location);
+  // It would turn whatever is no Buffer into text, while its native part takes any array of bytes.
+  const database = Object.assign(leveldown(location), { _serializeKey: asItIs, _serializeValue: asItIs });
   await settle("open", location, (done) => database.open({ ...options }, done));
   return database;
+}
+
+function asItIs(bytes: unknown): unknown {
+  return bytes;
 }
 
 /** Turns one callback of leveldown into a promise whose error names operation and folder. */

@@ -22,8 +22,8 @@ export const MAX_CONCURRENT_READS = 2;
 
 /** LevelDB's block cache; values that are read often are also cached above, decoded. */
 const CACHE_BYTES = 32 * 1024 * 1024;
-/** A larger write buffer means fewer and larger files on level 0. */
-const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+/** Memory holds two of them. Records come in the order of their keys, so more files on level 0 cost little. */
+const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 const FILE_BYTES = 8 * 1024 * 1024;
 /** How far a scan reads ahead in one go through the pool. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
@@ -92,10 +92,9 @@ class LeveldownStore implements Store {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
-    const buffers = keys.map(asBuffer);
     const values = await this.#read(() =>
-      settle<unknown[]>("read", this.#folder, (done) => this.#database.getMany(buffers, done)).catch((error: unknown) =>
-        this.#unreadable(error),
+      settle<unknown[]>("read", this.#folder, (done) => this.#database.getMany(keys as Buffer[], done)).catch(
+        (error: unknown) => this.#unreadable(error),
       ),
     );
     let length = 0;
@@ -157,8 +156,8 @@ class LeveldownStore implements Store {
     let bytes = 0;
     for (const operation of operations) {
       const { key, value } = operation;
-      if (value === undefined) batch.del(asBuffer(key));
-      else batch.put(asBuffer(key), asBuffer(value));
+      if (value === undefined) batch.del(key as Buffer);
+      else batch.put(key as Buffer, value as Buffer);
       bytes += costOf(operation);
       if (bytes < SLICE_BYTES) continue;
       bytes = 0;
@@ -286,6 +285,6 @@ type BatchItem =
 
 function asBatch({ key, value }: StoreOperation): BatchItem {
   return value === undefined
-    ? { type: "del", key: asBuffer(key) }
-    : { type: "put", key: asBuffer(key), value: asBuffer(value) };
+    ? { type: "del", key: key as Buffer }
+    : { type: "put", key: key as Buffer, value: value as Buffer };
 }

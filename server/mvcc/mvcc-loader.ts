@@ -5,9 +5,9 @@ import type { LeaseId, Revision } from "../base/ids.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import { readIndexPage } from "./index-page.ts";
-import type { KeyVersion } from "./key-version.ts";
+import { keyVersion, type KeyVersion } from "./key-version.ts";
 import { decodeRecord } from "./record-codec.ts";
-import { decodeRevision } from "../backend/revision.ts";
+import { decodeRevision, markOf } from "../backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
 /** What the rows of a store say about the key space as a whole. */
@@ -77,8 +77,14 @@ export class MvccLoader {
     const kv = decodeRecord(record);
     const name = byteString(kv.key);
     const rowBytes = key.length - position + record.length;
-    const version = { createRevision: Number(kv.createRevision), version: Number(kv.version), rowBytes };
-    this.#index.add(name, this.#index.get(name), { ...revision, ...version });
+    const version = keyVersion(
+      revision.main,
+      markOf(revision),
+      Number(kv.createRevision),
+      Number(kv.version),
+      rowBytes,
+    );
+    this.#index.add(name, this.#index.get(name), version);
     this.#sizes.added(rowBytes);
     if (kv.lease !== 0n) this.leases.set(name, kv.lease);
     else if (this.leases.size > 0) this.leases.delete(name);
