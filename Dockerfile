@@ -42,5 +42,5 @@ COPY --from=build /kvorum/dist dist
 # Beside the PATH what the shell scripts of a checkout set: tools/launcher.ts.
 ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default
 USER 65532:65532
-EXPOSE 2379 2380 2381
+EXPOSE 2379 2380 2381 2382
 ENTRYPOINT ["/kvorum/dist/bin/etcd"]

@@ -60,7 +60,8 @@ certManager:
   enabled: false
 
 podMonitor:
-  # Needs the CustomResourceDefinitions of the Prometheus operator.
+  # Needs the CustomResourceDefinitions of the Prometheus operator. Prometheus reaches members from the namespace monitoring, from those
+  # labelled kvorum.io/monitoring=true, or as spec.access.metrics says.
   enabled: false
   labels: {}
   interval: 30s

@@ -11,12 +11,13 @@ import type { TlsMode } from "../types/tls-schema.ts";
 import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
-import { LABELS } from "../types/names.ts";
+import { LABELS, memberObjectName, PORTS } from "../types/names.ts";
 import { certificateData } from "./certificate-secret.ts";
 import type { ClusterObjects, StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { objectNames } from "./object-names.ts";
 import { usesTls } from "./observe-tls.ts";
+import { ownObject } from "./own-object.ts";
 
 /** What decides about the objects beside the spec. */
 export interface WantedBy {
@@ -53,6 +54,7 @@ export function wantedParts(
       ({ pod }) => pod.metadata.labels?.[LABELS.life] !== undefined || !isOfLife(pod, lifeOf(cluster)),
     ),
     isRestricted,
+    areMetricsOpen: areMetricsOpen(world, cluster),
     connection: {
       hasTls: tlsMode === "Required",
       authority: tlsMode === "Disabled" ? undefined : secretText(certificateData(world, cluster, trusting), "ca.crt"),
@@ -65,6 +67,17 @@ export function wantedParts(
         }
       : undefined,
   });
+}
+
+function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): boolean {
+  const { name, namespace } = cluster.metadata;
+  const policy = ownObject(
+    cluster,
+    informers.networkPolicies.get(keyText({ name: memberObjectName(name), namespace })),
+  );
+  // The client library's types have `_from` for it.
+  const rules = policy?.spec?.ingress ?? [];
+  return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
 }
 
 function stateOf({ spec }: StoredStatefulSet, { by, last, settled }: TemplateChange): StatefulSetState {

@@ -16,6 +16,17 @@ export function memberImage(
   return `${repository}:${version ?? own.tag ?? platform.version}`;
 }
 
+/** Images that may have been built before there was a port for health. */
+const UP_TO_0_1_0 = /^0\.(?:0\.|1\.0(?:-|$))/;
+
+/**
+ * Whether that image is known to have the port for health; an older one would refuse the flag. A digest alone does not tell. The
+ * operator's own release has no say in it: its upgrade restarts no member whose image is pinned.
+ */
+export function hasHealthPort({ image, version }: Pick<EtcdClusterSpec, "image" | "version">): boolean {
+  return version === undefined ? image.digest === undefined : !UP_TO_0_1_0.test(version);
+}
+
 /** A colon in the last part of the path begins a tag; one before it belongs to the registry's port. */
 function partsOf(image: string): { readonly repository: string; readonly tag: string | undefined } {
   const [name = ""] = image.split("@");

@@ -17,19 +17,42 @@ function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["s
   const ports = [tcp(PORTS.client)];
   const isOutside = service !== undefined && service.type !== "ClusterIP";
   if (!access?.clients && isOutside) return [{ ports }];
-  const from: readonly AccessPeer[] = access?.clients ?? [{ podSelector: {} }];
-  // A rule without anybody in it would let everybody in.
+  return rulesFor(access?.clients ?? [{ podSelector: {} }], ports);
+}
+
+/** Namespaces, not labels of pods: any tenant can give his pods those. */
+const MONITORING: readonly AccessPeer[] = [
+  { namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: "monitoring" } } },
+  { namespaceSelector: { matchLabels: { [LABELS.monitoring]: "true" } } },
+];
+
+function metricsRules({ access }: EtcdCluster["spec"], areMetricsOpen: boolean): NetworkPolicy["spec"]["ingress"] {
+  const ports = [tcp(PORTS.metrics)];
+  return !access?.metrics && areMetricsOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING, ports);
+}
+
+/** A rule without anybody in it would let everybody in. */
+function rulesFor(from: readonly AccessPeer[], ports: readonly PolicyPort[]): NetworkPolicy["spec"]["ingress"] {
   return from.length > 0 ? [{ from, ports }] : [];
+}
+
+/** What decides about a policy beside the spec. */
+export interface PolicyState {
+  /** There is one though no clients are named. */
+  readonly isRestricted: boolean;
+  /** The one that there is lets everybody read metrics, as those of earlier releases do: an upgrade cuts no monitoring off. */
+  readonly areMetricsOpen: boolean;
+  /** Where the operator's pod is. */
+  readonly operatorNamespace: string;
 }
 
 /**
  * Tells the network who may reach the members: each other; the operator and the Jobs of backups; clients, on the client port;
- * and anybody who wants metrics, on a port that serves nothing else. Undefined if no policy is wanted. `isRestricted`: there is
- * one though no clients are named. `operatorNamespace`: where the operator's pod is.
+ * the monitoring, on the port for metrics; and anybody, on the one that serves health alone. Undefined if no policy is wanted.
  */
 export function networkPolicy(
   cluster: EtcdCluster,
-  { isRestricted, operatorNamespace }: { readonly isRestricted: boolean; readonly operatorNamespace: string },
+  { isRestricted, areMetricsOpen, operatorNamespace }: PolicyState,
 ): NetworkPolicy | undefined {
   const { metadata, spec } = cluster;
   if (spec.access?.networkPolicy === "None" || !(isRestricted || spec.access?.clients)) return undefined;
@@ -47,7 +70,8 @@ export function networkPolicy(
         { from: [members], ports: [tcp(PORTS.peer)] },
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
         ...clientRules(spec),
-        { ports: [tcp(PORTS.metrics)] },
+        ...metricsRules(spec, areMetricsOpen),
+        { ports: [tcp(PORTS.health)] },
       ],
     },
   };

@@ -10,7 +10,7 @@ import { tlsArguments } from "./tls-mode.ts";
 import { peerNames } from "./cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
-import { memberImage } from "./member-image.ts";
+import { hasHealthPort, memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "./platform.ts";
@@ -70,6 +70,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
   const { spec } = cluster;
   const hasTls = (settled.tlsMode ?? "Disabled") !== "Disabled";
   const resources = memberResources(spec);
+  const olderProbePort = hasTls ? "metrics" : "client";
   return {
     name: "member",
     image: memberImage(spec, platform),
@@ -80,9 +81,10 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },
       { name: "peer", containerPort: PORTS.peer, protocol: "TCP" },
       { name: "metrics", containerPort: PORTS.metrics, protocol: "TCP" },
+      ...(hasHealthPort(spec) ? [{ name: "health", containerPort: PORTS.health, protocol: "TCP" } as const] : []),
     ],
     // A kubelet has no certificate.
-    ...probes(hasTls ? "metrics" : "client"),
+    ...probes(hasHealthPort(spec) ? "health" : olderProbePort),
     ...(resources && { resources }),
     securityContext: CONTAINER_SECURITY,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -107,6 +109,7 @@ function memberCommand(
     `--permit-public-key=${permitPublicKey}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
     `--data-dir=${DATA_FOLDER}`,
+    ...(hasHealthPort(spec) ? [`--health-port=${String(PORTS.health)}`] : []),
     ...tlsArguments(tlsMode),
     "--",
     ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${peerNames(metadata.name).join(",")}`]),

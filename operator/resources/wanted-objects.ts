@@ -25,6 +25,8 @@ export interface ClusterState {
   readonly statefulSet: StatefulSetState | undefined;
   /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
   readonly isRestricted: boolean;
+  /** Whether the policy that there is lets everybody read metrics. */
+  readonly areMetricsOpen: boolean;
   /** Undefined: nobody wants or uses TLS. */
   readonly tls: TlsState | undefined;
   readonly connection: ConnectionState;
@@ -70,10 +72,10 @@ export type WantedPart =
 function policyPart(
   cluster: EtcdCluster,
   { podNamespace }: Platform,
-  { isRestricted }: ClusterState,
+  { isRestricted, areMetricsOpen }: ClusterState,
 ): readonly WantedPart[] {
   if (podNamespace === undefined) return [];
-  const object = networkPolicy(cluster, { isRestricted, operatorNamespace: podNamespace });
+  const object = networkPolicy(cluster, { isRestricted, areMetricsOpen, operatorNamespace: podNamespace });
   return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
 }
 

@@ -98,8 +98,16 @@ export const ACCESS = {
       "x-kubernetes-list-type": "atomic",
       items: PEER,
     },
+    metrics: {
+      type: "array",
+      description:
+        "Who may reach the port for metrics, where there is a NetworkPolicy. When left out, the namespace monitoring and those with the label kvorum.io/monitoring=true, but an older policy that lets in everybody stays so; [] for nobody.",
+      maxItems: MAX_PEERS,
+      "x-kubernetes-list-type": "atomic",
+      items: PEER,
+    },
   },
 } as const satisfies Schema;
 
-/** Somebody who may reach the client port. */
+/** Somebody who may reach a port. */
 export type AccessPeer = FromSchema<typeof PEER>;

@@ -17,6 +17,8 @@ export const LABELS = {
   authorityOf: "kvorum.io/authority-of",
   /** The same on a Secret with a certificate that is ready to use. */
   certificateOf: "kvorum.io/certificate-of",
+  /** On a namespace, with the value "true": its pods reach the metrics of clusters that name nobody for that. */
+  monitoring: "kvorum.io/monitoring",
   /** The EtcdBackup that a Job belongs to. */
   backup: "kvorum.io/backup",
   /** The EtcdBackupSchedule that an EtcdBackup comes from. */
@@ -62,8 +64,8 @@ export const FINALIZERS = {
   user: "kvorum.io/user",
 } as const;
 
-/** Ports of a member. The last one serves metrics and health, and nothing else. */
-export const PORTS = { client: 2379, peer: 2380, metrics: 2381 } as const;
+/** Ports of a member. The last two ask nobody who he is: one serves metrics and health, the other health alone. */
+export const PORTS = { client: 2379, peer: 2380, metrics: 2381, health: 2382 } as const;
 
 /** Secret with the key that signs permits, in the operator's own namespace. */
 export const PERMIT_KEY_SECRET = "kvorum-permit-key";

@@ -4,6 +4,7 @@ import type { Config } from "../config/config.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { parseArguments } from "../config/parse-arguments.ts";
 import type { ConfigWarning } from "../config/refusal.ts";
+import type { NetworkUrl } from "../config/server-url.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { CommandError } from "./command-error.ts";
 
@@ -69,6 +70,12 @@ export function peerUrlOf({ podName, peerHostSuffix, peerPort }: MemberPlace): s
   return `http://${podName}.${peerHostSuffix}:${String(peerPort)}`;
 }
 
+/** Where a member tells its health and nothing else. etcd has no such URL, so it is no part of the configuration. */
+export function healthUrlOf({ listenHost }: MemberPlace, port: number): NetworkUrl {
+  const host = listenHost ?? everyAddress();
+  return { scheme: "http", host, port, text: `http://${inUrl(host)}:${String(port)}` };
+}
+
 /**
  * The configuration of a member in its place, with etcd's flags as the user gave them. Neither the environment nor a file
  * is read: all that a pod is run with is to be seen in its command.
@@ -109,8 +116,7 @@ function refuseOperatorsOwn(etcdFlags: readonly string[]): void {
 
 function derivedFlags(place: MemberPlace): readonly string[] {
   const { clusterUid, podName, dataDir, clientPort, peerPort, metricsPort } = place;
-  const host = place.listenHost ?? everyAddress();
-  const listenHost = host.includes(":") ? `[${host}]` : host;
+  const listenHost = inUrl(place.listenHost ?? everyAddress());
   const peerUrl = peerUrlOf(place);
   return [
     `--name=${podName}`,
@@ -142,6 +148,10 @@ function tlsFlags({ tls, tlsFolder }: MemberPlace): readonly string[] {
   ]);
   // Which names a pod's address has is up to the cluster's DNS, which may not know it yet, and to what stands between.
   return [...files, "--peer-skip-client-san-verification"];
+}
+
+function inUrl(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
 }
 
 /** Both families on one socket where the machine has IPv6 at all. */

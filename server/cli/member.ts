@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import { observeBugs } from "../api/observe-bugs.ts";
 import type { Config } from "../config/config.ts";
+import type { ServerUrl } from "../config/server-url.ts";
 import { PermitKey } from "../host/permit-key.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
@@ -16,7 +17,15 @@ import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
 import { makeLogHome } from "../main/make-log-home.ts";
 import { memberAnswer } from "../main/member-endpoints.ts";
-import { memberConfig, PEER_SECURITY, peerUrlOf, TLS_MODES, type MemberPlace, type TlsMode } from "./member-flags.ts";
+import {
+  healthUrlOf,
+  memberConfig,
+  PEER_SECURITY,
+  peerUrlOf,
+  TLS_MODES,
+  type MemberPlace,
+  type TlsMode,
+} from "./member-flags.ts";
 import { memberLog } from "./member-log.ts";
 import { memberHttpSources } from "../main/member-probes.ts";
 import { MemberRun, type MemberStep } from "../main/member-run.ts";
@@ -35,6 +44,7 @@ interface MemberFlags {
   readonly clientPort: string;
   readonly peerPort: string;
   readonly metricsPort: string;
+  readonly healthPort?: string;
   readonly listenHost?: string;
   readonly tls: string;
   readonly tlsFolder: string;
@@ -46,6 +56,7 @@ interface SupervisedMember {
   readonly config: Config;
   readonly key: PermitKey;
   readonly peerSecurity: PeerSecurity;
+  readonly healthUrl: ServerUrl | undefined;
 }
 
 /** `kvorum member`: one member of a cluster that the operator runs. `onStep` is for tests that end the process there. */
@@ -63,6 +74,7 @@ export function addMemberCommand(program: Command, onStep: (step: MemberStep) =>
     .option("--client-port <port>", "for clients and probes", "2379")
     .option("--peer-port <port>", "for peers and the operator", "2380")
     .option("--metrics-port <port>", "for /metrics and /health alone; 0: none", "2381")
+    .option("--health-port <port>", "for /health, /livez and /readyz alone; default: none")
     .option("--listen-host <address>", "default: every address of the machine")
     .option("--tls <mode>", `for clients, peers and the operator: ${TLS_MODES.join(", ")}`, "off")
     .option(
@@ -86,16 +98,18 @@ operator signs for this pod: GET /kvorum/v1/identity on the peer port says for w
       if (!key) throw new CommandError("--permit-public-key is no ed25519 public key: 32 bytes in base64 are wanted");
       const podUid = given(flags.podUid ?? process.env["POD_UID"], "--pod-uid", "POD_UID");
       const taker = { clusterUid: place.clusterUid, podName: place.podName, podUid, peerUrl: peerUrlOf(place) };
+      const healthUrl =
+        flags.healthPort === undefined ? undefined : healthUrlOf(place, parsePort(flags.healthPort, "health-port"));
       const logger = memberLog(config);
       for (const { message, fields } of warnings) logger.warn(message, fields);
       const peerSecurity = PEER_SECURITY[place.tls];
-      await superviseMember({ taker, config, key, peerSecurity }, logger, onStep);
+      await superviseMember({ taker, config, key, peerSecurity, healthUrl }, logger, onStep);
     });
 }
 
 /** Binds the ports, answers on them, and begins; resolves when the member serves or waits. */
 async function superviseMember(
-  { taker, config, key, peerSecurity }: SupervisedMember,
+  { taker, config, key, peerSecurity, healthUrl }: SupervisedMember,
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
@@ -120,6 +134,7 @@ async function superviseMember(
     const auth = await authParts(config, logger);
     await logHome.listen();
     await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
+    if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
     const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });

@@ -24,7 +24,7 @@ export interface HttpSources extends ProbeSources {
 }
 
 /** A page without a source is not there. */
-type Sources = ProbeSources & Partial<HttpSources>;
+type Sources = Omit<ProbeSources, "metrics"> & Partial<HttpSources>;
 
 /** `/health`, `/livez`, `/readyz`, `/metrics`, `/version` and `/debug/vars`, with etcd's bodies and codes. */
 export function httpHandler(sources: Sources): HttpHandler {
@@ -51,6 +51,7 @@ async function answer(sources: Sources, request: IncomingMessage, response: Serv
       if (isGet(request, response)) await answerProbe(sources, head, tail, query, response);
       return;
     case "metrics": {
+      if (!sources.metrics) return notFound(response);
       if (!isGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
       send(response, 200, contentType, text);
@@ -77,7 +78,7 @@ function variablesText(variables: Readonly<Record<string, unknown>>): string {
   return `{\n${lines.join(",\n")}\n}`;
 }
 
-async function answerHealth(sources: ProbeSources, query: URLSearchParams, response: ServerResponse): Promise<void> {
+async function answerHealth(sources: Sources, query: URLSearchParams, response: ServerResponse): Promise<void> {
   const { isHealthy, reason } = await sources.health({
     isSerializable: query.get("serializable") === "true",
     excludedAlarms: new Set(query.getAll("exclude")),
@@ -87,7 +88,7 @@ async function answerHealth(sources: ProbeSources, query: URLSearchParams, respo
 }
 
 async function answerProbe(
-  sources: ProbeSources,
+  sources: Sources,
   probe: "livez" | "readyz",
   only: string | undefined,
   query: URLSearchParams,

@@ -20,6 +20,8 @@ export interface ClientHttpOptions {
 export class ClientHttp {
   /** Answers health and metrics alone, on ports that ask nobody who he is. */
   readonly probes: HttpHandler;
+  /** Answers health alone, on a port that everybody may reach. */
+  readonly health: HttpHandler;
   /** Answers all of it. */
   readonly all: HttpHandler;
   readonly #access: AccessControlOptions;
@@ -41,6 +43,7 @@ export class ClientHttp {
     const { health, check, metrics } = sources;
     // The flags in /debug/vars are nobody's business who has shown no certificate.
     this.probes = readingTargets(redirectingToClean(httpHandler({ health, check, metrics })));
+    this.health = readingTargets(redirectingToClean(httpHandler({ health, check })));
     const pages = httpHandler(sources);
     const all = redirectingToClean((request, response) => {
       const served = this.#served;

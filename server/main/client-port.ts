@@ -40,6 +40,8 @@ export interface HttpServices {
   readonly all: HttpAnswer;
   /** What the URLs for metrics answer. */
   readonly probes: HttpAnswer;
+  /** What the URL for health answers. */
+  readonly health: HttpAnswer;
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 }
 
@@ -57,10 +59,13 @@ export interface GrpcServices {
   readonly onSent?: GrpcServerOptions["onSent"];
 }
 
+/** Which pages a URL has. */
+type Pages = "all" | "probes" | "health";
+
 /** What a URL is for. */
 interface Served {
   readonly grpc: boolean;
-  readonly http: "all" | "probes" | "none";
+  readonly http: Pages | "none";
 }
 
 /**
@@ -83,6 +88,7 @@ export class ClientPort {
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
   #probes: HttpServers | undefined;
+  #health: HttpServers | undefined;
 
   constructor(config: Config, logger: Logger, guard: ClientGuard) {
     this.#config = config;
@@ -108,6 +114,11 @@ export class ClientPort {
     await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasOwnHttp ? "none" : "all" });
     await this.#bindAll(listenClientHttpUrls, tls, { grpc: false, http: "all" });
     await this.#bindAll(listenMetricsUrls, tls, { grpc: false, http: "probes" });
+  }
+
+  /** Binds one more, without TLS, that tells health and nothing else as soon as HTTP is started. */
+  async listenForHealth(url: ServerUrl): Promise<void> {
+    await this.#bind([url], undefined, { grpc: false, http: "health" });
   }
 
   /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
@@ -177,14 +188,15 @@ export class ClientPort {
     for (const listener of this.#listeners) listener.destroyConnections();
   }
 
-  #makeHttp({ all, probes, upgrade }: HttpServices): void {
+  #makeHttp({ all, probes, health, upgrade }: HttpServices): void {
+    this.#health = httpServers(this.#guard, health, this.accounts);
     this.#http = httpServers(this.#guard, all, this.accounts);
     this.#http.http1.on("upgrade", upgrade);
     if (!this.#probes) this.startProbes(probes);
   }
 
-  #serveHttp(socket: Socket, kind: "all" | "probes", version: "http1" | "http2"): void {
-    const servers = kind === "all" ? this.#http : this.#probes;
+  #serveHttp(socket: Socket, kind: Pages, version: "http1" | "http2"): void {
+    const servers = { all: this.#http, probes: this.#probes, health: this.#health }[kind];
     if (version === "http1") servers?.http1.emit("connection", socket);
     else servers?.http2.serve(socket);
   }
@@ -250,8 +262,8 @@ export class ClientPort {
     for (const serve of early) serve();
   }
 
-  #whenStarted(kind: "all" | "probes", serve: () => void): void {
-    const early = kind === "all" ? this.#early : this.#earlyProbes;
+  #whenStarted(kind: Pages, serve: () => void): void {
+    const early = kind === "probes" ? this.#earlyProbes : this.#early;
     if (early) early.push(serve);
     else serve();
   }

@@ -160,7 +160,10 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["client Service with all that a spec can say", clientService(rich)],
     ["ConfigMap for applications", connectionConfig(plain, { hasTls: true, authority: "a certificate" })],
     ["PodDisruptionBudget", budget ?? {}],
-    ["NetworkPolicy", networkPolicy(rich, { isRestricted: true, operatorNamespace: "kvorum-system" }) ?? {}],
+    [
+      "NetworkPolicy",
+      networkPolicy(rich, { isRestricted: true, areMetricsOpen: false, operatorNamespace: "kvorum-system" }) ?? {},
+    ],
     ["ServiceAccount", serviceAccount(plain, "x-kvorum")],
     [
       "Job that calls members with TLS",

@@ -63,6 +63,7 @@ const WHOLE_CLUSTER = {
       },
       { ipBlock: { cidr: "192.0.2.0/24", except: ["192.0.2.1/32"] } },
     ],
+    metrics: [{ namespaceSelector: { matchLabels: { team: "monitoring" } } }],
   },
   deletionPolicy: "SnapshotThenDelete",
   finalBackup: { storeRef: { name: "s" } },

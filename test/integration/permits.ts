@@ -156,6 +156,7 @@ async function waiting(world: World, seed: Pod): Promise<void> {
     live?.status === 200 && ready?.status === 503 && health?.status === 503 && version?.status === 200,
     `it is alive and not ready: ${ready?.text.trim().split("\n").at(-1) ?? ""}`,
   );
+  await checkHealthPort(seed, "200,503,503");
   const stream = await fetch(`${seed.server.listenPeerUrl}/raft/stream/message/1`);
   verdicts.check(stream.status === 503, "its peers are told that no member runs there");
   // Otherwise its deadline would end the call.
@@ -232,6 +233,7 @@ async function founded(world: World, seed: Pod): Promise<void> {
     (await seed.probe("/livez")).status === 200 && (await seed.probe("/readyz")).status === 200,
     "it is alive and ready",
   );
+  await checkHealthPort(seed, "200,200,200");
   await refused(seed, "the same permit once more", operator.signer.sign(permit), 409, "the permit has been used");
   const next = operator.signer.sign(operator.newPermit(seed));
   await refused(seed, "a second New permit", next, 409, "which needs no permit");
@@ -674,3 +676,12 @@ await verdicts.conclude(async () => {
   if (isWanted("kills")) await inWorld("kills-uid", kills);
   if (isWanted("restore")) await inWorld("restore-uid", restore);
 });
+
+async function checkHealthPort(pod: Pod, expected: string): Promise<void> {
+  const codes = async (...paths: readonly string[]): Promise<string> =>
+    (await Promise.all(paths.map((path) => pod.probe(path, "health")))).map(({ status }) => status).join();
+  const health = await codes("/livez", "/readyz", "/health");
+  verdicts.check(health === expected, `its port for health says the same: ${health}`);
+  const others = await codes("/metrics", "/version", "/debug/vars", "/v3/kv/range");
+  verdicts.check(others === "404,404,404,404", `and has no other page: ${others}`);
+}

@@ -3,13 +3,15 @@ import type { Labels, NetworkPolicy } from "../../operator/resources/kubernetes-
 import type { AccessPeer } from "../../operator/types/access-schema.ts";
 
 /** Who opens a connection: a pod, or somebody outside of the Kubernetes cluster. */
-export type Caller = { readonly namespace: string; readonly labels: Labels } | { readonly address: string };
+export type Caller =
+  | { readonly namespace: string; readonly namespaceLabels?: Labels; readonly labels: Labels }
+  | { readonly address: string };
 
 type Selector = NonNullable<AccessPeer["podSelector"]>;
 
 /**
  * Whether a policy lets a caller through to a port, as the API's reference says it: what a network plugin does. Namespaces have their
- * name as their only label.
+ * name as a label.
  */
 export function isLetIn({ metadata, spec }: NetworkPolicy, caller: Caller, port: number): boolean {
   return spec.ingress.some(
@@ -24,7 +26,7 @@ function isPeer({ ipBlock, namespaceSelector, podSelector }: AccessPeer, caller:
   if ("address" in caller) return ipBlock !== undefined && isWithin(ipBlock, caller.address);
   if (ipBlock) return false;
   const isThere = namespaceSelector
-    ? selects(namespaceSelector, { "kubernetes.io/metadata.name": caller.namespace })
+    ? selects(namespaceSelector, { ...caller.namespaceLabels, "kubernetes.io/metadata.name": caller.namespace })
     : caller.namespace === home;
   return isThere && selects(podSelector ?? {}, caller.labels);
 }

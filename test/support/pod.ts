@@ -15,6 +15,8 @@ export interface PodCluster {
   readonly command: readonly string[];
 }
 
+type PodPorts = Readonly<Record<"client" | "peer" | "health", number>>;
+
 const PEER_HOST_SUFFIX = "x-peers.pods.test";
 const STEPS_MAIN = join(import.meta.dirname, "member-with-steps.ts");
 const POD_NAMES = join(import.meta.dirname, "pod-names.ts");
@@ -22,7 +24,7 @@ const POD_NAMES = join(import.meta.dirname, "pod-names.ts");
 /** A pod that runs `kvorum member`, as a process on loopback; its folder is the volume. */
 export class Pod {
   readonly #cluster: PodCluster;
-  readonly #ports: { readonly client: number; readonly peer: number };
+  readonly #ports: PodPorts;
   readonly name: string;
   readonly uid: string;
   readonly server: ClusterMember;
@@ -31,7 +33,7 @@ export class Pod {
     cluster: PodCluster,
     name: string,
     uid: string,
-    ports: { readonly client: number; readonly peer: number },
+    ports: PodPorts,
     volume: string,
     killAt: MemberStep | undefined,
   ) {
@@ -60,6 +62,7 @@ export class Pod {
         `--data-dir=${join(volume, "data")}`,
         `--client-port=${String(ports.client)}`,
         "--metrics-port=0",
+        `--health-port=${String(ports.health)}`,
         `--peer-port=${String(ports.peer)}`,
         "--listen-host=127.0.0.1",
         "--",
@@ -70,8 +73,8 @@ export class Pod {
 
   /** A pod on a volume of its own. */
   static async create(cluster: PodCluster, name: string, uid: string): Promise<Pod> {
-    const [client = 0, peer = 0] = await freePorts(2);
-    return new Pod(cluster, name, uid, { client, peer }, join(cluster.folder, name), undefined);
+    const [client = 0, peer = 0, health = 0] = await freePorts(3);
+    return new Pod(cluster, name, uid, { client, peer, health }, join(cluster.folder, name), undefined);
   }
 
   /** What takes this pod's place, with the same volume and the same addresses unless it is told otherwise. */
@@ -106,9 +109,12 @@ export class Pod {
     return { status: response.status, error };
   }
 
-  /** The status of a path on the client port. */
-  async probe(path: string): Promise<{ readonly status: number; readonly text: string }> {
-    const response = await fetch(`${this.server.clientUrl}${path}`);
+  /** The status of a path on a port. */
+  async probe(
+    path: string,
+    port: keyof PodPorts = "client",
+  ): Promise<{ readonly status: number; readonly text: string }> {
+    const response = await fetch(`http://127.0.0.1:${String(this.#ports[port])}${path}`);
     return { status: response.status, text: await response.text() };
   }
 

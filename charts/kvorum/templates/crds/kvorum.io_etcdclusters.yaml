@@ -557,6 +557,125 @@ spec:
                         x-kubernetes-validations:
                           - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
                             message: write podSelector, namespaceSelector or both, or an ipBlock alone
+                    metrics:
+                      type: array
+                      description: Who may reach the port for metrics, where there is a NetworkPolicy. When left out, the namespace monitoring and those with the label kvorum.io/monitoring=true, but an older policy that lets in everybody stays so; [] for nobody.
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        properties:
+                          namespaceSelector:
+                            type: object
+                            x-kubernetes-map-type: atomic
+                            properties:
+                              matchLabels:
+                                type: object
+                                description: Labels with their values, all of which must be there.
+                                maxProperties: 16
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                description: Conditions on labels, all of which must hold.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: object
+                                  required:
+                                    - key
+                                    - operator
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                      description: Key of the label.
+                                    operator:
+                                      type: string
+                                      description: What is asked of it.
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                    values:
+                                      type: array
+                                      description: Its values, with In and NotIn.
+                                      maxItems: 32
+                                      x-kubernetes-list-type: atomic
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                            description: Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.
+                          podSelector:
+                            type: object
+                            x-kubernetes-map-type: atomic
+                            properties:
+                              matchLabels:
+                                type: object
+                                description: Labels with their values, all of which must be there.
+                                maxProperties: 16
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 63
+                              matchExpressions:
+                                type: array
+                                description: Conditions on labels, all of which must hold.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: object
+                                  required:
+                                    - key
+                                    - operator
+                                  properties:
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 317
+                                      description: Key of the label.
+                                    operator:
+                                      type: string
+                                      description: What is asked of it.
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                    values:
+                                      type: array
+                                      description: Its values, with In and NotIn.
+                                      maxItems: 32
+                                      x-kubernetes-list-type: atomic
+                                      items:
+                                        type: string
+                                        maxLength: 63
+                            description: Pods with these labels; all when left out, or {}.
+                          ipBlock:
+                            type: object
+                            description: Addresses outside of the Kubernetes cluster.
+                            required:
+                              - cidr
+                            properties:
+                              cidr:
+                                type: string
+                                description: Such as 192.0.2.0/24 or 2001:db8::/64.
+                                minLength: 1
+                                maxLength: 64
+                              except:
+                                type: array
+                                description: Blocks within it that are left out.
+                                maxItems: 16
+                                x-kubernetes-list-type: atomic
+                                items:
+                                  type: string
+                                  minLength: 1
+                                  maxLength: 64
+                        x-kubernetes-validations:
+                          - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                            message: write podSelector, namespaceSelector or both, or an ipBlock alone
                 tls:
                   type: object
                   description: TLS between clients and members, and among members. The operator makes an authority for the cluster, and certificates that it renews; what an application needs is in the Secret NAME-connection.

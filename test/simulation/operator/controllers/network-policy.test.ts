@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { isLetIn } from "../../../support/network-policy.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
 
@@ -46,4 +47,19 @@ test("an older cluster gets one when clients are named, and keeps it when they n
   expect(hasPolicy()).toBe(true);
   await lives({ access: null });
   expect(hasPolicy()).toBe(true);
+});
+
+test("metrics that an older release has opened to everybody stay so until the monitoring is named", async () => {
+  const stranger = { namespace: "other", labels: {} };
+  const opens = (port: number) =>
+    isLetIn(simulation.objects.get("networkPolicies", "x-kvorum") as never, stranger, port);
+  expect(opens(2381)).toBe(false);
+  const ingress = [{ ports: [{ port: 2381, protocol: "TCP" }] }];
+  simulation.objects.patch("networkPolicies", "x-kvorum", { spec: { ingress } });
+  await lives({});
+  expect([opens(2381), opens(2382)]).toEqual([true, true]);
+  await lives({ access: { metrics: [{ podSelector: {} }] } });
+  expect(opens(2381)).toBe(false);
+  await lives({ access: null });
+  expect(opens(2381)).toBe(false);
 });

@@ -4,6 +4,7 @@ import type { Labels, NetworkPolicy } from "../../../../operator/resources/kuber
 import { networkPolicy } from "../../../../operator/resources/network-policy.ts";
 import { podTemplate } from "../../../../operator/resources/pod-template.ts";
 import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
+import { must } from "../../../../server/base/assert.ts";
 import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { isLetIn, type Caller } from "../../../support/network-policy.ts";
@@ -17,7 +18,7 @@ function policyOf(
   service: EtcdClusterSpecInput["service"] = {},
 ): NetworkPolicy | undefined {
   const cluster = etcdCluster({ service, ...(access && { access }) });
-  return networkPolicy(cluster, { isRestricted, operatorNamespace: OPERATOR_NAMESPACE });
+  return networkPolicy(cluster, { isRestricted, areMetricsOpen: false, operatorNamespace: OPERATOR_NAMESPACE });
 }
 
 const NAMESPACE = etcdCluster().metadata.namespace;
@@ -35,6 +36,7 @@ const CALLERS = {
   backup: { namespace: NAMESPACE, labels: backup.spec.template.metadata.labels },
   application: { namespace: NAMESPACE, labels: { app: "shop" } },
   stranger: { namespace: "other", labels: { app: "shop" } },
+  monitoring: { namespace: "monitoring", labels: {} },
   outside: { address: "192.0.2.7" },
 } as const satisfies Readonly<Record<string, Caller>>;
 
@@ -85,8 +87,24 @@ describe("the ports of a cluster", () => {
       expect(letIn(policyOf(access), 2380)).toEqual(["member", "operator", "backup"]);
   });
 
-  test("let everybody in to metrics", () => {
-    expect(letIn(policyOf({ clients: [] }), 2381)).toEqual(Object.keys(CALLERS));
+  test("let the monitoring alone in to metrics, or who is named", () => {
+    expect(letIn(policyOf(undefined), 2381)).toEqual(["monitoring"]);
+    expect(letIn(policyOf({ metrics: [{ podSelector: { matchLabels: { app: "shop" } } }] }), 2381)).toEqual([
+      "application",
+    ]);
+    expect(letIn(policyOf({ metrics: [] }), 2381)).toEqual([]);
+  });
+
+  test.each([
+    ["true", true],
+    ["false", false],
+  ])("take a namespace with the label kvorum.io/monitoring=%s for the monitoring: %s", (value, expected) => {
+    const caller = { namespace: "other", namespaceLabels: { "kvorum.io/monitoring": value }, labels: {} };
+    expect(isLetIn(must(policyOf(undefined)), caller, 2381)).toBe(expected);
+  });
+
+  test("let everybody in to health", () => {
+    expect(letIn(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
   });
 });
 

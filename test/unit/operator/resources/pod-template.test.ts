@@ -19,6 +19,7 @@ test("the member is told who it is, whose permits it takes and how it is reached
     "--permit-public-key=cHVibGlj",
     "--peer-host-suffix=x-peers.ns.svc",
     "--data-dir=/var/lib/kvorum",
+    "--health-port=2382",
     "--",
     "--heartbeat-interval=100",
     "--election-timeout=1000",
@@ -34,8 +35,27 @@ test("a process is ended after a minute of silence, and leaves the Service after
   expect(patience(member?.livenessProbe)).toBe(60);
   expect(patience(member?.readinessProbe)).toBe(10);
   expect(patience(member?.startupProbe)).toBe(180);
-  expect(member?.livenessProbe?.httpGet).toEqual({ path: "/livez", port: "client" });
-  expect(member?.readinessProbe?.httpGet).toEqual({ path: "/readyz", port: "client" });
+  expect(member?.livenessProbe?.httpGet).toEqual({ path: "/livez", port: "health" });
+  expect(member?.readinessProbe?.httpGet).toEqual({ path: "/readyz", port: "health" });
+});
+
+const digest = `sha256:${"0".repeat(64)}`;
+
+test.each<[string, EtcdClusterSpecInput, number]>([
+  ["the operator's own image", {}, 2382],
+  ["a mirror of it", { image: { repository: "mirror/kvorum" } }, 2382],
+  ["a later release", { version: "0.1.1" }, 2382],
+  ["a digest of a later release", { version: "0.10.0", image: { digest } }, 2382],
+  ["an image that may be older", { version: "0.1.0" }, 2381],
+  ["a candidate for it", { version: "0.1.0-rc.1" }, 2381],
+  ["a digest alone", { image: { digest } }, 2381],
+])("%s is probed at a port that it has", (_, spec, expected) => {
+  const [member] = podTemplate(etcdCluster(spec), PLATFORM, { tlsMode: "Required" }).spec.containers;
+  const probed = [member?.startupProbe, member?.livenessProbe, member?.readinessProbe].map(
+    (probe) => member?.ports?.find(({ name }) => name === probe?.httpGet.port)?.containerPort,
+  );
+  expect(probed).toEqual([expected, expected, expected]);
+  expect(member?.command.includes("--health-port=2382")).toBe(expected === 2382);
 });
 
 test("only the data and /tmp can be written", () => {

@@ -118,7 +118,7 @@ test("a pod says by its command how it takes clients, and has the certificate an
     const hasTls = tlsMode !== "Disabled";
     expect(template.spec.volumes.some((volume) => "secret" in volume)).toBe(hasTls);
     expect(member?.volumeMounts.some(({ mountPath }) => mountPath === "/etc/kvorum/tls")).toBe(hasTls);
-    expect(member?.readinessProbe?.httpGet.port).toBe(hasTls ? "metrics" : "client");
+    expect(member?.readinessProbe?.httpGet.port).toBe("health");
   }
   expect(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Disabled" })).toEqual(podTemplate(etcdCluster(), PLATFORM));
 });
