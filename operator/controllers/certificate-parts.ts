@@ -1,9 +1,13 @@
-import { judgeCertificate } from "../certificates/judge-certificate.ts";
+import { judgeCertificate, namesIn } from "../certificates/judge-certificate.ts";
+import { certificateIn } from "../certificates/secret-data.ts";
+import { deleteObject } from "../kube/delete-object.ts";
+import { secretKind } from "../kube/kinds.ts";
 import type { ClusterObject } from "../plan/observation.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { peerHostSuffix } from "../types/names.ts";
 import { isBrought } from "./brought-certificate.ts";
-import { certificateData, certificateSecret } from "./certificate-secret.ts";
+import { certificateData, memberData, ownSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { endsSoon } from "../certificates/given-authority.ts";
 import { hasGivenAuthority, isGivenAuthority } from "./given-authority.ts";
@@ -16,7 +20,7 @@ export function certificateState(
   cluster: EtcdCluster,
   wanted: WantedCertificate,
 ): ClusterObject["state"] {
-  const secret = certificateSecret(world, cluster, wanted.purpose);
+  const secret = ownSecret(world, cluster, wanted.secret);
   if (!secret) return "Missing";
   if (wanted.broughtIn !== undefined) return isBrought(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
   if (wanted.purpose === "Authority" && observeAuthority(world, cluster).endsAnnouncement) return "Different";
@@ -35,6 +39,20 @@ export function applyCertificate(
   cluster: EtcdCluster,
   wanted: WantedCertificate,
 ): Promise<void> {
-  const known = certificateSecret(world, cluster, wanted.purpose);
-  return writeCertificate(world, cluster, wanted, { owner: cluster, known, former: known?.data });
+  const known = ownSecret(world, cluster, wanted.secret);
+  const isNewMember = !known && wanted.purpose === "Members" && wanted.broughtIn === undefined;
+  const hosts = [...wanted.hosts, ...(isNewMember ? commonHosts(world, cluster) : [])];
+  return writeCertificate(world, cluster, { ...wanted, hosts }, { owner: cluster, known, former: known?.data });
+}
+
+/** What another member answers to beside its own names: a node that has no member any more still leads to each of them. */
+function commonHosts(world: ControllerWorld, cluster: EtcdCluster): readonly string[] {
+  const other = certificateIn(memberData(world, cluster)[0]);
+  return other ? namesIn(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
+}
+
+/** Deletes a Secret of the cluster that nobody needs any more. */
+export async function removeCertificate(world: ControllerWorld, cluster: EtcdCluster, name: string): Promise<void> {
+  const known = ownSecret(world, cluster, name);
+  if (known) await deleteObject(world.client, secretKind, known, "same-object");
 }

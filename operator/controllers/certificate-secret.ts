@@ -1,9 +1,10 @@
 import type { SecretData } from "../certificates/secret-data.ts";
 import type { secretKind } from "../kube/kinds.ts";
 import { keyText } from "../kube/object-key.ts";
+import { ORDINALS } from "../resources/member-secrets.ts";
 import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { certificateSecretName, type CertificatePurpose } from "../types/names.ts";
+import { certificateSecretName, memberSecretName, type CertificatePurpose } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { ownObject } from "./own-object.ts";
 
@@ -12,17 +13,34 @@ export type StoredSecret = NonNullable<(typeof secretKind)["objects"]>;
 
 /** The Secret with a certificate of the cluster, if there is one that belongs to it. One that the spec has no more use for does not count. */
 export function certificateSecret(
-  { informers }: Caches,
+  world: Caches,
   cluster: EtcdCluster,
   purpose: CertificatePurpose,
 ): StoredSecret | undefined {
   if (!hasCertificateFor(cluster, purpose)) return undefined;
-  const { name, namespace } = cluster.metadata;
-  const secret = informers.secrets.get(keyText({ namespace, name: certificateSecretName(name, purpose) }));
-  return ownObject(cluster, secret);
+  return ownSecret(world, cluster, certificateSecretName(cluster.metadata.name, purpose));
 }
 
-/** Its data. */
+/** The Secret of that name, if there is one that belongs to the cluster. */
+export function ownSecret({ informers }: Caches, cluster: EtcdCluster, name: string): StoredSecret | undefined {
+  return ownObject(cluster, informers.secrets.get(keyText({ namespace: cluster.metadata.namespace, name })));
+}
+
+/** The Secrets that there are for members: the one that they share, and those of their own. */
+export function storedMemberSecrets(world: Caches, cluster: EtcdCluster): readonly StoredSecret[] {
+  const { name } = cluster.metadata;
+  const names = [certificateSecretName(name, "Members"), ...ORDINALS.map((ordinal) => memberSecretName(name, ordinal))];
+  return names.flatMap((each) => ownSecret(world, cluster, each) ?? []);
+}
+
+/** Their data. */
+export function memberData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
+  return storedMemberSecrets(world, cluster)
+    .map(({ data }) => data)
+    .filter((each) => each !== undefined);
+}
+
+/** Data of the Secret for that purpose. */
 export function certificateData(
   world: Caches,
   cluster: EtcdCluster,
@@ -33,7 +51,8 @@ export function certificateData(
 
 /** Data of the cluster's own Secrets beside the authority's. */
 export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
-  return (["Members", "Operator", "Backup", "Connection"] as const)
+  const clients = (["Operator", "Backup", "Connection"] as const)
     .map((purpose) => certificateData(world, cluster, purpose))
     .filter((each) => each !== undefined);
+  return [...memberData(world, cluster), ...clients];
 }

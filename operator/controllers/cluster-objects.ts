@@ -56,7 +56,11 @@ function withOrdinal<T>(ordinal: number | undefined, make: (ordinal: number) => 
 }
 
 /** The StatefulSet as the plan sees it. */
-export function observedStatefulSet(set: StoredStatefulSet | undefined, cluster: EtcdCluster): StatefulSet | undefined {
+export function observedStatefulSet(
+  set: StoredStatefulSet | undefined,
+  cluster: EtcdCluster,
+  firstUncertified?: number,
+): StatefulSet | undefined {
   if (!set) return undefined;
   const seen = (set.status as { readonly observedGeneration?: number } | undefined)?.observedGeneration ?? 0;
   const { generation = 0 } = set.metadata as { readonly generation?: number };
@@ -64,6 +68,7 @@ export function observedStatefulSet(set: StoredStatefulSet | undefined, cluster:
   return {
     replicas: set.spec?.replicas ?? 0,
     templateObserved: seen >= generation,
+    ...(firstUncertified !== undefined && { firstUncertified }),
     ...(template && !isOfLife(template, lifeOf(cluster)) && { isFormer: true }),
   };
 }

@@ -18,7 +18,7 @@ import type { ClusterObject } from "../plan/observation.ts";
 import type { WantedPart } from "../resources/wanted-objects.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { ControllerWorld } from "./controller-world.ts";
-import { applyCertificate, certificateState } from "./certificate-parts.ts";
+import { applyCertificate, certificateState, removeCertificate } from "./certificate-parts.ts";
 import { findOwn } from "./find-own.ts";
 import { ownObject } from "./own-object.ts";
 
@@ -29,7 +29,7 @@ export function observedPart(world: ControllerWorld, cluster: EtcdCluster, part:
 
 function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {
   if (part.kind === "PersistentVolumeClaim") return part.growth ? "Different" : "AsWanted";
-  if (part.kind === "Secret") return certificateState(world, cluster, part.certificate);
+  if (part.kind === "Secret") return part.certificate ? certificateState(world, cluster, part.certificate) : "Unwanted";
   const { kind, informer } = storeOf(world, part);
   const live = ownObject(cluster, informer.get(keyText(placeOf(cluster, part))));
   if (!part.object) return live ? "Unwanted" : "AsWanted";
@@ -48,7 +48,10 @@ export async function applyPart(world: ControllerWorld, cluster: EtcdCluster, pa
     if (part.growth) informers.claims.remember(await client.mergePatch(claimKind, place, part.growth, BRIEFLY));
     return;
   }
-  if (part.kind === "Secret") return applyCertificate(world, cluster, part.certificate);
+  if (part.kind === "Secret")
+    return part.certificate
+      ? applyCertificate(world, cluster, part.certificate)
+      : removeCertificate(world, cluster, part.name);
   const { kind, informer } = storeOf(world, part);
   const known = ownObject(cluster, informer.get(keyText(place)));
   if (!part.object) {

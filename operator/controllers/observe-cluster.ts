@@ -25,6 +25,7 @@ import { lookAtPod, readMembers } from "./look-at-members.ts";
 import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeFilling } from "./observe-filling.ts";
 import { observeTemplate, observeUpgrade } from "./observe-fleet.ts";
+import { observeMemberSecrets } from "./observe-member-secrets.ts";
 import { observeOutside } from "./observe-outside.ts";
 import { observeRecovery } from "./observe-recovery.ts";
 import { observeReplacement } from "./observe-replacement.ts";
@@ -71,7 +72,8 @@ export async function observeCluster(
   const recovery = observeRecovery(world, cluster, objects);
   const change = objects.statefulSet && observeTemplate(world, withAuth(cluster, auth), objects.statefulSet, objects);
   const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
-  const statefulSet = observedStatefulSet(objects.statefulSet, cluster);
+  const { firstUncertified } = observeMemberSecrets(world, cluster, objects);
+  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, firstUncertified);
   const nowMs = world.clock.unixMs();
   const pods = observedPods(cluster, objects, looks, silences, nowMs);
   const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);

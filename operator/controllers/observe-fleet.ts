@@ -8,9 +8,10 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { quantityValue } from "../types/quantity.ts";
 import { clusterObjects, type ClusterObjects, type StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { observeMemberSecrets } from "./observe-member-secrets.ts";
 import { nextTls } from "./observe-tls.ts";
 
-type Caches = Pick<ControllerWorld, "informers" | "platform">;
+type Caches = Pick<ControllerWorld, "informers" | "platform" | "clock">;
 
 /** With these reasons a cluster is not on its way, and nothing is wrong with that. */
 const AT_REST: readonly string[] = ["AsWanted", "Hibernated", "Paused"] satisfies readonly ClusterReason[];
@@ -62,5 +63,6 @@ export function observeTemplate(
     });
     return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(cluster.spec.storage.size) ?? 0);
   };
-  return templateChange(cluster, world.platform, set, { diskBytes, tlsMode: nextTls(world, cluster, objects) });
+  const { layout } = observeMemberSecrets(world, cluster, objects);
+  return templateChange(cluster, world.platform, set, { diskBytes, tlsMode: nextTls(world, cluster, objects), layout });
 }

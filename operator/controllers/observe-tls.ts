@@ -6,11 +6,12 @@ import { isOfCluster } from "../resources/pod-template.ts";
 import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
-import { certificateData } from "./certificate-secret.ts";
+import { certificateData, ownSecret } from "./certificate-secret.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { hasGivenAuthority } from "./given-authority.ts";
 import { observeAuthority } from "./observe-authority.ts";
+import { observeMemberSecrets } from "./observe-member-secrets.ts";
 
 /** What decides about TLS: the pods say by their commands how they take clients. */
 type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods">;
@@ -33,7 +34,11 @@ export function podModes({ metadata }: EtcdCluster, { pods }: Pick<TlsObjects, "
 }
 
 /** How the next pods of a cluster take clients. */
-export function nextTls(world: Pick<ControllerWorld, "informers">, cluster: EtcdCluster, objects: TlsObjects): TlsMode {
+export function nextTls(
+  world: Pick<ControllerWorld, "informers" | "clock">,
+  cluster: EtcdCluster,
+  objects: ClusterObjects,
+): TlsMode {
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
   const mode = wantedTls(cluster, objects);
@@ -41,11 +46,11 @@ export function nextTls(world: Pick<ControllerWorld, "informers">, cluster: Etcd
   const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((each) => each !== "Disabled");
   const mayLoseLogin = mode === "Disabled" && hasLogin && cluster.status?.auth?.enabled !== false;
   // The operator needs its own as the members need theirs: it could not look after them.
-  const needed = [certificateData(world, cluster, "Members"), certificateData(world, cluster, "Operator")];
+  const hasOwn = certificateData(world, cluster, "Operator") !== undefined;
   return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
     template,
     pods: modes,
-    hasCertificates: needed.every((data) => data !== undefined),
+    hasCertificates: hasOwn && observeMemberSecrets(world, cluster, objects).areThere,
     isAnnounced:
       !hasCertificateFor(cluster, "Connection") || certificateData(world, cluster, "Connection") !== undefined,
   });
@@ -61,7 +66,7 @@ export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
 export function observedTls(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
-  objects: TlsObjects,
+  objects: ClusterObjects,
 ): ObservedTls {
   const pods = podModes(cluster, objects);
   const next = nextTls(world, cluster, objects);
@@ -69,8 +74,9 @@ export function observedTls(
   if (!usesTls(cluster, objects)) return now;
   const authority = certificateData(world, cluster, "Authority");
   const nowMs = world.clock.unixMs();
-  const judged = clusterCertificates(cluster).flatMap((wanted) => {
-    const found = judgeCertificate(certificateData(world, cluster, wanted.purpose), wanted, { authority, nowMs });
+  const { needed } = observeMemberSecrets(world, cluster, objects);
+  const judged = clusterCertificates(cluster, [], needed).flatMap((wanted) => {
+    const found = judgeCertificate(ownSecret(world, cluster, wanted.secret)?.data, wanted, { authority, nowMs });
     const isOwnerRenewed = hasGivenAuthority(cluster, wanted) || wanted.broughtIn !== undefined;
     return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];
   });

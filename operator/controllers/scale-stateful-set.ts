@@ -7,6 +7,7 @@ import type { ClusterObjects } from "./cluster-objects.ts";
 import { applyPart } from "./cluster-parts.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { objectNames } from "./object-names.ts";
+import { observeMemberSecrets } from "./observe-member-secrets.ts";
 import { nextTls } from "./observe-tls.ts";
 
 /**
@@ -22,9 +23,15 @@ export async function scaleStatefulSet(
   const { statefulSet: live } = objects;
   if (!live) {
     const { account } = objectNames(world, cluster, live);
+    const { layout } = observeMemberSecrets(world, cluster, objects);
     const object = statefulSet(cluster, world.platform, {
       replicas,
-      settled: { account, tlsMode: nextTls(world, cluster, objects), release: wantedRelease(cluster, undefined) },
+      settled: {
+        account,
+        tlsMode: nextTls(world, cluster, objects),
+        layout,
+        release: wantedRelease(cluster, undefined),
+      },
     });
     return applyPart(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
   }

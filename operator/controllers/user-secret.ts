@@ -6,7 +6,7 @@ import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import { userCertificate } from "../resources/user-certificate.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
-import { certificateData, certificateSecret, type StoredSecret } from "./certificate-secret.ts";
+import { certificateData, certificateSecret, memberData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { ownObject } from "./own-object.ts";
 import { writeCertificate } from "./write-certificate.ts";
@@ -54,6 +54,9 @@ function secretOf({ informers }: Caches, user: EtcdUser): StoredSecret | undefin
 /** Whether the members trust whoever has signed it: after a theft the cluster gets an authority that knows no former one. */
 function isTaken(world: Caches, cluster: EtcdCluster, secret: StoredSecret | undefined): boolean {
   const certificate = certificateIn(secret?.data);
-  const trusted = trustedIn(certificateData(world, cluster, "Members"));
-  return certificate !== undefined && trusted.some((issuer) => isIssuedBy(certificate, issuer));
+  const members = memberData(world, cluster);
+  if (!certificate || members.length === 0) return false;
+  // Signatures are slow to check, and members mostly trust the same.
+  const bundles = new Map(members.map((data) => [data["ca.crt"], data]));
+  return [...bundles.values()].every((data) => trustedIn(data).some((issuer) => isIssuedBy(certificate, issuer)));
 }

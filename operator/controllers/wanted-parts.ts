@@ -12,10 +12,11 @@ import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import { LABELS, memberObjectName, PORTS } from "../types/names.ts";
-import { certificateData } from "./certificate-secret.ts";
+import { certificateData, memberData } from "./certificate-secret.ts";
 import type { ClusterObjects, StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { objectNames } from "./object-names.ts";
+import { observeMemberSecrets } from "./observe-member-secrets.ts";
 import { usesTls } from "./observe-tls.ts";
 import { ownObject } from "./own-object.ts";
 
@@ -43,7 +44,10 @@ export function wantedParts(
   const budget = world.informers.disruptionBudgets.get(
     keyText({ name: names.budget, namespace: cluster.metadata.namespace }),
   );
-  const trusting = hasCertificateFor(cluster, "Connection") ? "Connection" : "Members";
+  const trusting = hasCertificateFor(cluster, "Connection")
+    ? certificateData(world, cluster, "Connection")
+    : memberData(world, cluster)[0];
+  const { needed, spare } = observeMemberSecrets(world, cluster, objects);
   return wantedObjects(cluster, world.platform, {
     statefulSet: statefulSet && change && stateOf(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
@@ -55,15 +59,17 @@ export function wantedParts(
     ),
     isRestricted,
     areMetricsOpen: areMetricsOpen(world, cluster),
+    spareSecrets: spare,
     connection: {
       hasTls: tlsMode === "Required",
-      authority: tlsMode === "Disabled" ? undefined : secretText(certificateData(world, cluster, trusting), "ca.crt"),
+      authority: tlsMode === "Disabled" ? undefined : secretText(trusting, "ca.crt"),
     },
     tls: usesTls(cluster, objects)
       ? {
           isServed: pods.every(({ pod }) => tlsModeOf(pod) !== "Disabled"),
           hasAuthority: certificateData(world, cluster, "Authority") !== undefined,
           outsideHosts: outside.map(({ host }) => host),
+          members: needed,
         }
       : undefined,
   });

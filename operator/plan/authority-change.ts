@@ -71,6 +71,12 @@ export function signer({ current, predecessor }: Office, nowMs: number): Signer 
   return !isIntroduced && predecessor && predecessor.endMs > nowMs + LATEST_MS ? predecessor : current;
 }
 
+/** Whether all who take this certificate take one that is signed now, programs that have run for months among them. */
+export function signsUnnoticed(office: Office, { issuers }: Leaf, nowMs: number): boolean {
+  const { id, trustedSinceMs } = signer(office, nowMs);
+  return issuers.includes(id) || nowMs >= trustedSinceMs + INTRODUCTION_MS;
+}
+
 /** From when members would accept a new certificate in this one's place. It is in the future only if no predecessor can sign. */
 export function replaceableMs(office: Office, { issuers }: Leaf, nowMs: number): number {
   const { id, trustedSinceMs } = signer(office, nowMs);

@@ -185,6 +185,8 @@ export interface StatefulSet {
   readonly templateObserved: boolean;
   /** Whether its template makes pods for data that are not the cluster's, by a restore in place that begins or is given up. */
   readonly isFormer?: boolean;
+  /** The first ordinal beyond `replicas` whose pod could not start, for it has no certificate. */
+  readonly firstUncertified?: number;
   /** Why its controller cannot make a pod that is missing, in the API server's words. */
   readonly trouble?: string;
 }

@@ -8,9 +8,12 @@ export function neededReplicas({ cluster, members }: Quorate): number {
   return Math.max(cluster.wanted, ...members.map(({ ordinal = -1 }) => ordinal + 1));
 }
 
-/** More pods do no harm: whoever is not a member waits for leave. What is in flight stays in flight, as it is. */
+/**
+ * More pods do no harm: whoever is not a member waits for leave. None is made before its certificate. What is in flight stays in
+ * flight, as it is.
+ */
 export function grow(observation: Quorate): Decision | undefined {
-  const needed = neededReplicas(observation);
+  const needed = Math.min(neededReplicas(observation), observation.statefulSet?.firstUncertified ?? Infinity);
   const replicas = observation.statefulSet?.replicas ?? 0;
   if (replicas >= needed) return undefined;
   const message = `${String(needed)} pods are needed, the StatefulSet has ${String(replicas)}`;

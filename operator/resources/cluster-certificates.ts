@@ -1,8 +1,16 @@
 import { broughtSecretName } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { certificateSecretName, clientServiceName, clientUrl, peerHostSuffix } from "../types/names.ts";
+import {
+  certificateSecretName,
+  clientServiceName,
+  clientUrl,
+  memberSecretName,
+  peerHostSuffix,
+  podName,
+} from "../types/names.ts";
 import type { CertificatePurpose } from "../types/names.ts";
 import { MEMBER_NAME_PREFIX, ROOT_USER } from "../types/user-names.ts";
+import type { MemberSecrets } from "./member-secrets.ts";
 
 /** A Secret with a certificate, as it should be: what it is for and whom it names. */
 export interface WantedCertificate {
@@ -41,12 +49,13 @@ export function peerNames(cluster: string): readonly string[] {
 export function clusterCertificates(
   cluster: EtcdCluster,
   outsideHosts: readonly string[] = [],
+  { hasShared, ordinals }: MemberSecrets = { hasShared: true, ordinals: [] },
 ): readonly WantedCertificate[] {
   const { name, namespace } = cluster.metadata;
   const wanted = (
     purpose: CertificatePurpose,
     commonName: string,
-    more: Partial<Pick<WantedCertificate, "hosts" | "facts">> = {},
+    more: Partial<Pick<WantedCertificate, "secret" | "hosts" | "facts">> = {},
   ): WantedCertificate => ({
     purpose,
     secret: certificateSecretName(name, purpose),
@@ -55,9 +64,13 @@ export function clusterCertificates(
     facts: {},
     ...more,
   });
+  // All have one common name: it is the role that opens peer ports, and members that run know no other. The hosts say who it is.
+  const member = (secret: string, pod: string): WantedCertificate =>
+    wanted("Members", membersName(name), { secret, hosts: [...memberHosts(cluster, pod), ...outsideHosts] });
   const all = [
     wanted("Authority", `Kvorum ${namespace}/${name}`),
-    wanted("Members", membersName(name), { hosts: [...memberHosts(cluster), ...outsideHosts] }),
+    ...(hasShared ? [member(certificateSecretName(name, "Members"), "*")] : []),
+    ...ordinals.map((ordinal) => member(memberSecretName(name, ordinal), podName(name, ordinal))),
     wanted("Operator", ROOT_USER),
     // Only the role root gets a snapshot. The user root is in all data with authentication on, also where no quorum could add another.
     wanted("Backup", ROOT_USER),
@@ -84,16 +97,16 @@ function asBrought(cluster: EtcdCluster, wanted: WantedCertificate): readonly Wa
 }
 
 /** Under these a client may reach a member: the Service, its own name, a port that is forwarded, and what the spec names. */
-function memberHosts({ metadata, spec }: EtcdCluster): readonly string[] {
+function memberHosts({ metadata, spec }: EtcdCluster, pod: string): readonly string[] {
   const service = `${clientServiceName(metadata.name)}.${metadata.namespace}`;
-  const members = `*.${peerHostSuffix(metadata)}`;
+  const own = `${pod}.${peerHostSuffix(metadata)}`;
   return [
     clientServiceName(metadata.name),
     service,
     `${service}.svc`,
     `${service}.svc.${CLUSTER_DOMAIN}`,
-    members,
-    `${members}.${CLUSTER_DOMAIN}`,
+    own,
+    `${own}.${CLUSTER_DOMAIN}`,
     "localhost",
     "127.0.0.1",
     "::1",

@@ -141,12 +141,21 @@ export type Volume =
   | { readonly name: string; readonly emptyDir: Readonly<Record<string, never>> }
   | { readonly name: string; readonly secret: FilesOf & { readonly secretName: string } }
   | { readonly name: string; readonly projected: { readonly sources: readonly TokenSource[] } }
+  | {
+      readonly name: string;
+      readonly projected: { readonly defaultMode: number; readonly sources: readonly SecretSource[] };
+    }
   | { readonly name: string; readonly configMap: FilesOf & { readonly name: string } }
   | { readonly name: string; readonly persistentVolumeClaim: { readonly claimName: string; readonly readOnly?: true } };
 
 /** A token of the pod's ServiceAccount that nobody but the audience takes. */
 export interface TokenSource {
   readonly serviceAccountToken: { readonly audience: string; readonly path: string };
+}
+
+/** Files of a Secret that need not be there. */
+export interface SecretSource {
+  readonly secret: { readonly name: string; readonly optional: true; readonly items: NonNullable<FilesOf["items"]> };
 }
 
 /** The files that a Secret or a ConfigMap becomes. */

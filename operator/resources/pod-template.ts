@@ -4,7 +4,7 @@ import { ANNOTATIONS, clusterLabels, memberObjectName, peerHostSuffix, PORTS } f
 import type { TlsMode } from "../types/tls-schema.ts";
 import { commandWords, type Commanded } from "./command-words.ts";
 import { DATA_FOLDER } from "./backup-commands.ts";
-import { CERTIFICATE_MOUNT, certificateVolume } from "./certificate-volume.ts";
+import { CERTIFICATE_MOUNT, certificateVolume, memberCertificatesVolume } from "./certificate-volume.ts";
 import { releaseArguments, type EtcdRelease } from "./etcd-release.ts";
 import { tlsArguments } from "./tls-mode.ts";
 import { peerNames } from "./cluster-certificates.ts";
@@ -12,6 +12,7 @@ import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "./kubernete
 import { DATA_VOLUME } from "./member-claim.ts";
 import { hasHealthPort, memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
+import type { SecretLayout } from "./member-secrets.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "./platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
@@ -28,6 +29,8 @@ export interface SettledParts {
   readonly account?: string;
   /** How the members take clients for now; Disabled if nothing is said. */
   readonly tlsMode?: TlsMode;
+  /** Shared if nothing is said. */
+  readonly layout?: SecretLayout;
   /** 3.6 if nothing is said. */
   readonly release?: EtcdRelease;
 }
@@ -45,9 +48,11 @@ export function podTemplate(cluster: EtcdCluster, platform: Platform, settled: S
 }
 
 function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts): PodSpec {
-  const { account, tlsMode = "Disabled" } = settled;
+  const { account, tlsMode = "Disabled", layout } = settled;
   const { metadata, spec } = cluster;
   const { pullSecrets } = spec.image;
+  const certificates =
+    layout === "PerMember" ? memberCertificatesVolume(metadata.name) : certificateVolume(metadata.name, "Members");
   return {
     serviceAccountName: account ?? memberObjectName(metadata.name),
     automountServiceAccountToken: false,
@@ -59,10 +64,7 @@ function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts
     ...(pullSecrets && pullSecrets.length > 0 && { imagePullSecrets: pullSecrets }),
     containers: [memberContainer(cluster, platform, settled)],
     // The data volume comes from the claim template.
-    volumes: [
-      { name: "tmp", emptyDir: {} },
-      ...(tlsMode === "Disabled" ? [] : [certificateVolume(metadata.name, "Members")]),
-    ],
+    volumes: [{ name: "tmp", emptyDir: {} }, ...(tlsMode === "Disabled" ? [] : [certificates])],
   };
 }
 
@@ -99,7 +101,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
 function memberCommand(
   cluster: EtcdCluster,
   { permitPublicKey }: Platform,
-  { quota, tlsMode = "Disabled", release = "v3.6" }: SettledParts,
+  { quota, tlsMode = "Disabled", layout = "Shared", release = "v3.6" }: SettledParts,
 ): readonly string[] {
   const { metadata, spec } = cluster;
   return [
@@ -110,7 +112,7 @@ function memberCommand(
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
     `--data-dir=${DATA_FOLDER}`,
     ...(hasHealthPort(spec) ? [`--health-port=${String(PORTS.health)}`] : []),
-    ...tlsArguments(tlsMode),
+    ...tlsArguments(tlsMode, layout),
     "--",
     ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${peerNames(metadata.name).join(",")}`]),
     ...releaseArguments(release),

@@ -2,6 +2,7 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { ANNOTATIONS } from "../types/names.ts";
 import { wantedRelease } from "./etcd-release.ts";
+import type { SecretLayout } from "./member-secrets.ts";
 import type { Platform } from "./platform.ts";
 import { podTemplate, type SettledParts } from "./pod-template.ts";
 import { quotaOf } from "./server-arguments.ts";
@@ -36,6 +37,8 @@ export interface TemplateState {
   readonly diskBytes: () => number;
   /** How the next pods take clients: the way to what the spec says has steps. */
   readonly tlsMode?: TlsMode;
+  /** Where they have their certificates from. */
+  readonly layout?: SecretLayout;
 }
 
 /**
@@ -46,7 +49,7 @@ export function templateChange(
   cluster: EtcdCluster,
   platform: Platform,
   set: ExistingSet,
-  { diskBytes, tlsMode = "Disabled" }: TemplateState,
+  { diskBytes, tlsMode = "Disabled", layout = "Shared" }: TemplateState,
 ): TemplateChange {
   const { annotations = {} } = set.metadata;
   const source = annotations[ANNOTATIONS.templateSource];
@@ -58,7 +61,7 @@ export function templateChange(
     quota: { diskBytes: diskBytes() },
     release: wantedRelease(cluster, set.spec?.template),
     ...(account !== undefined && { account }),
-    ...(tlsMode !== "Disabled" && { tlsMode }),
+    ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });
   const settled = keptBytes === undefined ? fresh() : { ...fresh(), quota: { keptBytes } };
   const isAsWanted = isFromTemplate(podTemplate(cluster, platform, settled).metadata, set.spec?.template);

@@ -2,15 +2,25 @@ import { wasFounded } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { commandWords, type Commanded } from "./command-words.ts";
+import type { SecretLayout } from "./member-secrets.ts";
 
 /** Where certificates are mounted in a pod. */
 export const TLS_FOLDER = "/etc/kvorum/tls";
 
 const FLAG = "--tls=";
+/** The kubelet puts the pod's name in. */
+const OWN_FOLDER_FLAG = `--tls-folder=${TLS_FOLDER}/$(POD_NAME)`;
 
 /** What a member is told of it; nothing without TLS. */
-export function tlsArguments(mode: TlsMode): readonly string[] {
-  return mode === "Disabled" ? [] : [`${FLAG}${mode.toLowerCase()}`, `--tls-folder=${TLS_FOLDER}`];
+export function tlsArguments(mode: TlsMode, layout: SecretLayout): readonly string[] {
+  if (mode === "Disabled") return [];
+  return [`${FLAG}${mode.toLowerCase()}`, layout === "PerMember" ? OWN_FOLDER_FLAG : `--tls-folder=${TLS_FOLDER}`];
+}
+
+/** Where the member in a pod has its certificate from; undefined without TLS. */
+export function secretLayoutOf(pod: Commanded | undefined): SecretLayout | undefined {
+  if (tlsModeOf(pod) === "Disabled") return undefined;
+  return commandWords(pod).includes(OWN_FOLDER_FLAG) ? "PerMember" : "Shared";
 }
 
 /** How the member in a pod takes clients and peers. */

@@ -13,6 +13,7 @@ import type {
   ServiceAccount,
   StatefulSet,
 } from "./kubernetes-objects.ts";
+import type { MemberSecrets } from "./member-secrets.ts";
 import { networkPolicy } from "./network-policy.ts";
 import type { Platform } from "./platform.ts";
 import { podDisruptionBudget } from "./pod-disruption-budget.ts";
@@ -29,6 +30,8 @@ export interface ClusterState {
   readonly areMetricsOpen: boolean;
   /** Undefined: nobody wants or uses TLS. */
   readonly tls: TlsState | undefined;
+  /** Names of the members' Secrets that are there, and that no member needs any more. */
+  readonly spareSecrets: readonly string[];
   readonly connection: ConnectionState;
   /** The claims that there are: the StatefulSet makes them, the operator lets them grow. */
   readonly claims: readonly NamedClaim[];
@@ -47,6 +50,7 @@ export interface TlsState {
   readonly hasAuthority: boolean;
   /** Where clients outside of Kubernetes reach the members: their certificate names it. */
   readonly outsideHosts: readonly string[];
+  readonly members: MemberSecrets;
 }
 
 /** A claim that there is. */
@@ -56,7 +60,8 @@ export interface NamedClaim extends ClaimSize {
 
 /** An object as it should be. */
 export type WantedPart =
-  | { readonly kind: "Secret"; readonly name: string; readonly certificate: WantedCertificate }
+  /** Without a certificate there should be none. */
+  | { readonly kind: "Secret"; readonly name: string; readonly certificate: WantedCertificate | undefined }
   | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
   | { readonly kind: "Service"; readonly name: string; readonly object: Service }
   | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap }
@@ -83,7 +88,7 @@ function policyPart(
 function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly WantedPart[] {
   if (!tls) return [];
   const canBeMade = tls.hasAuthority || cluster.spec.tls?.secrets !== undefined;
-  return clusterCertificates(cluster, tls.outsideHosts)
+  return clusterCertificates(cluster, tls.outsideHosts, tls.members)
     .filter(({ purpose }) => purpose === "Authority" || (canBeMade && (purpose !== "Connection" || tls.isServed)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
@@ -103,6 +108,7 @@ export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: C
     { kind: "ConfigMap", name: connection.metadata.name, object: connection },
     { kind: "PodDisruptionBudget", name: state.names.budget, object: budget },
     ...(set ? [{ kind: "StatefulSet", name: set.metadata.name, object: set } as const] : []),
+    ...state.spareSecrets.map((name) => ({ kind: "Secret", name, certificate: undefined }) as const),
     ...state.claims.map((claim) => {
       return { kind: "PersistentVolumeClaim", name: claim.metadata.name, growth: claimGrowth(cluster, claim) } as const;
     }),

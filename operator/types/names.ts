@@ -91,6 +91,11 @@ export function certificateSecretName(cluster: string, purpose: CertificatePurpo
   return purpose === "Connection" ? `${cluster}-connection` : `${memberObjectName(cluster)}-${purpose.toLowerCase()}`;
 }
 
+/** Name of the Secret with the certificate of one member. */
+export function memberSecretName(cluster: string, ordinal: number): string {
+  return `${memberObjectName(cluster)}-member-${String(ordinal)}`;
+}
+
 /** Name of the Certificate that asks cert-manager for a cluster's authority, and of the Secret that it fills. */
 export function issuedAuthorityName(cluster: string): string {
   return `${memberObjectName(cluster)}-issued`;

@@ -206,6 +206,10 @@ function podTemplates(): readonly (readonly [title: string, template: PodTemplat
   const job = backupJob({ backup: etcdBackup(), store, task: { purpose: "delete", key: "k" } }, PLATFORM);
   return [
     ["the pod of a member", withVolume(podTemplate(etcdCluster(), PLATFORM))],
+    [
+      "the pod of a member with a certificate of its own",
+      withVolume(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Required", layout: "PerMember" })),
+    ],
     ["the pod of a member with TLS", withVolume(podTemplate(etcdCluster(), PLATFORM, { tlsMode: "Required" }))],
     ["the pod of a Job that restores", restoreJob(etcdCluster(), { store, key: "a.db" }, PLATFORM).spec.template],
     ["the pod of a Job", job.spec.template],

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { SecretData } from "../../operator/certificates/secret-data.ts";
-import { certificateSecretName } from "../../operator/types/names.ts";
+import { memberSecretName } from "../../operator/types/names.ts";
 import type { EtcdCluster } from "../../operator/types/etcd-cluster.ts";
 import { findCondition } from "../../operator/types/condition.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/launcher.ts";
@@ -77,7 +77,7 @@ async function letNatureGoOn(): Promise<void> {
 }
 
 function membersSecret(cluster: string): SecretData | undefined {
-  return objects.find("secrets", certificateSecretName(cluster, "Members"))?.["data"] as SecretData | undefined;
+  return objects.find("secrets", memberSecretName(cluster, 0))?.["data"] as SecretData | undefined;
 }
 
 function isFounded(): boolean {

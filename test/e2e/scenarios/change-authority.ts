@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
+import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
@@ -48,7 +49,12 @@ export const changeAuthority: Scenario = {
     await cluster.settled(3);
 
     await cluster.without(2, async () => {
-      await test.kubectl("delete", "secret", "x-kvorum-members", "x-kvorum-operator");
+      await test.kubectl(
+        "delete",
+        "secret",
+        ...[0, 1, 2].map((ordinal) => memberSecretName("x", ordinal)),
+        "x-kvorum-operator",
+      );
       const tls = await certificate("x-kvorum-operator", 2);
       cluster.observer.callWith(tls);
       await untilMembers(test, cluster, "show a certificate of it", async (host) => {
@@ -56,11 +62,25 @@ export const changeAuthority: Scenario = {
       });
     });
     await cluster.settled(3);
+    await checkOwnCertificates(test, cluster, await certificate("x-kvorum-operator", 2));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(gapMs <= GAP_MAX_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
     test.check((await staying(cluster)) === stayers, "the two other pods are the same");
   },
 };
+
+/** Under each member's name, at both ports, only that member is believed. */
+async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
+  const serverName = `x-1.x-peers.${test.namespace}.svc`;
+  const pods = await cluster.pods();
+  for (const port of [2379, 2380]) {
+    const issuers = await Promise.all(
+      pods.map(({ status }) => issuerAt(status?.podIP ?? "", { ...tls, serverName }, port)),
+    );
+    const believed = pods.flatMap(({ metadata }, at) => (issuers[at] === undefined ? [] : [metadata.name])).join();
+    test.check(believed === "x-1", `at port ${String(port)} the name of x-1 is shown by: ${believed}`);
+  }
+}
 
 async function staying(cluster: ClusterUnderTest): Promise<string> {
   return [await cluster.pod(0), await cluster.pod(1)].map(({ metadata }) => metadata.uid).join();
@@ -92,11 +112,15 @@ function authoritiesIn({ ca }: ClientTls): number {
 }
 
 /** Who has signed the certificate that a member shows. */
-function issuerAt(host: string, { ca, cert, key, serverName = "" }: ClientTls): Promise<string | undefined> {
+function issuerAt(
+  host: string,
+  { ca, cert, key, serverName = "" }: ClientTls,
+  port = 2379,
+): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect({
       host,
-      port: 2379,
+      port,
       servername: serverName,
       ca: Buffer.from(ca ?? []),
       cert: Buffer.from(cert ?? []),

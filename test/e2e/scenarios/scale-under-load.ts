@@ -1,3 +1,4 @@
+import { waitUntil } from "../../support/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const WRITES_PER_SECOND = 200;
@@ -21,6 +22,10 @@ export const scaleUnderLoad: Scenario = {
     const [claims, members] = [await cluster.claims(), cluster.observer.everMembers()];
     test.check(claims.size === 1 && claims.has("data-x-0"), `one claim is left: ${[...claims.keys()].join(", ")}`);
     test.check(members.size === 5, `${String(members.size)} members there ever were`);
+    await waitUntil("the certificates of those who left are gone", async () => {
+      const secrets = await test.kubectl("get", "secrets", "--output=name");
+      return !/x-kvorum-member-[1-4]/.test(secrets) || undefined;
+    });
     const gapMs = cluster.observer.writer.longestGapMs();
     const rate = cluster.observer.writer.perSecond;
     test.check(rate >= WRITES_PER_SECOND * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);

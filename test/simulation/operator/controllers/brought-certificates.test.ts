@@ -110,16 +110,18 @@ test("another root is taken in three rounds, and never at one stroke", async () 
 
 test("a cluster with the operator's certificates keeps them until somebody deletes them", async () => {
   await healthyCluster(simulation, SPEC);
-  const before = dataOf("x-kvorum-members");
+  const { everPods } = simulation.nature;
+  const before = dataOf("x-kvorum-member-0");
   for (const name of ALL) await bring(name);
   simulation.objects.patch("clusters", "x", { spec: { tls: { secrets: BROUGHT } } });
   await rest();
-  expect([told(), dataOf("x-kvorum-members")]).toEqual([expect.stringContaining("do not trust each other"), before]);
+  expect([told(), dataOf("x-kvorum-member-0")]).toEqual([expect.stringContaining("do not trust each other"), before]);
   for (const { metadata } of simulation.objects.list("secrets"))
     if (metadata.name.startsWith("x-")) simulation.objects.delete("secrets", metadata.name);
   await untilWell();
-  expect(dataOf("x-kvorum-members")).toEqual(dataOf("members"));
+  expect(dataOf("x-kvorum-member-0")).toEqual(dataOf("members"));
   simulation.objects.patch("clusters", "x", { spec: { tls: null } });
   await untilWell();
-  expect(dataOf("x-kvorum-members")["tls.crt"]).not.toBe(dataOf("members")["tls.crt"]);
+  expect(dataOf("x-kvorum-member-0")["tls.crt"]).not.toBe(dataOf("members")["tls.crt"]);
+  expect(simulation.nature.everPods).toBe(everPods);
 });

@@ -33,8 +33,16 @@ function after(days: number): Promise<void> {
 }
 
 const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
-const secrets = () => ["x-kvorum-members", "x-kvorum-operator", "x-kvorum-backup", "x-connection"].map(dataOf);
-const hosts = () => certificateIn(dataOf("x-kvorum-members"))?.subjectAltName;
+const secrets = () =>
+  [
+    "x-kvorum-member-0",
+    "x-kvorum-member-1",
+    "x-kvorum-member-2",
+    "x-kvorum-operator",
+    "x-kvorum-backup",
+    "x-connection",
+  ].map(dataOf);
+const hosts = () => certificateIn(dataOf("x-kvorum-member-2"))?.subjectAltName;
 
 /** Whether the holder of each of these accepts each of them now. */
 function acceptEachOther(held: readonly SecretData[]): boolean {
@@ -80,7 +88,7 @@ test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as cons
         true,
       );
     }
-    expect(trustedIn(dataOf("x-kvorum-members")).map(String)).not.toContain(original);
+    expect(trustedIn(dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
   },
 );
 

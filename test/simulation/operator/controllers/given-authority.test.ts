@@ -42,17 +42,17 @@ test("a cluster waits for the authority that it is to have, and takes none that 
   expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
   simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
-  expect(trustedIn(dataOf("members")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
+  expect(trustedIn(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
 });
 
 test("a cluster goes over to another authority without a restart: all trust both, and show what they have", async () => {
   await lives({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
-  const [former, shown] = [dataOf("authority"), dataOf("members")].map((data) => certificateIn(data)?.fingerprint256);
+  const [former, shown] = [dataOf("authority"), dataOf("member-0")].map((data) => certificateIn(data)?.fingerprint256);
   const authority = await bring({ "kvorum.io/authority-of": "x" });
   await lives({ tls: TLS });
-  expect(certificateIn(dataOf("members"))?.fingerprint256).toBe(shown);
-  for (const purpose of ["members", "operator"])
+  expect(certificateIn(dataOf("member-0"))?.fingerprint256).toBe(shown);
+  for (const purpose of ["member-0", "operator"])
     expect(trustedIn(dataOf(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority, former]);
   expect(simulation.objects.list("pods").map(({ metadata }) => metadata.uid)).toEqual(pods);
 });
@@ -78,7 +78,7 @@ test("an issuer is asked for an authority, and one that was left by a former clu
   simulation.objects.delete("secrets", ISSUED);
   const authority = await issue(simulation.cluster().metadata.uid);
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
-  expect(trustedIn(dataOf("members")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
+  expect(trustedIn(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
   await lives({ tls: { issuerRef: { name: "next" } } });
   expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });

@@ -17,7 +17,7 @@ async function lives(spec: object): Promise<void> {
 }
 
 const names = (): string =>
-  certificateIn(simulation.objects.get("secrets", "x-kvorum-members")["data"] as never)?.subjectAltName ?? "";
+  certificateIn(simulation.objects.get("secrets", "x-kvorum-member-2")["data"] as never)?.subjectAltName ?? "";
 const external = (): string | undefined => simulation.cluster().status?.endpoints?.external;
 const podUids = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
 

@@ -20,6 +20,7 @@ const BESIDES: Readonly<Record<string, string>> = {
   "get kvorum.io/etcdbackups": "a schedule looks whose the EtcdBackup is that it finds in its place",
   "get batch/jobs": "a backup looks whose the Job is that it finds in its place",
   "patch core/secrets": "a certificate is renewed",
+  "delete core/secrets": "a member has left, or no longer shares a certificate",
   "get core/persistentvolumeclaims": "a restore looks whose the claim is that it finds in its place",
 };
 

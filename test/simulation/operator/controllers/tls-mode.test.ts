@@ -29,7 +29,9 @@ test("members go over to TLS by way of both, and back", async () => {
     "x-connection",
     "x-kvorum-authority",
     "x-kvorum-backup",
-    "x-kvorum-members",
+    "x-kvorum-member-0",
+    "x-kvorum-member-1",
+    "x-kvorum-member-2",
     "x-kvorum-operator",
   ]);
   expect(simulation.cluster().status).toMatchObject({
@@ -100,11 +102,11 @@ test("a StatefulSet that is made anew has the TLS that was there", async () => {
 
 test("a Secret that has lost the operator's label gets it back, and is used as it is", async () => {
   await lives({ tls: { mode: "Required" } });
-  const { data } = simulation.objects.get("secrets", "x-kvorum-members");
+  const { data } = simulation.objects.get("secrets", "x-kvorum-member-2");
   const labels = { "app.kubernetes.io/managed-by": "somebody" };
-  simulation.objects.patch("secrets", "x-kvorum-members", { metadata: { labels } });
+  simulation.objects.patch("secrets", "x-kvorum-member-2", { metadata: { labels } });
   await lives({});
-  const { metadata, data: after } = simulation.objects.get("secrets", "x-kvorum-members");
+  const { metadata, data: after } = simulation.objects.get("secrets", "x-kvorum-member-2");
   expect(metadata.labels?.["app.kubernetes.io/managed-by"]).toBe("kvorum-operator");
   expect(after).toEqual(data);
 });
@@ -115,7 +117,7 @@ test("members go on taking plain clients while applications cannot be told of TL
   expect(new Set(modes())).toEqual(new Set(["Optional"]));
 });
 
-test.each(["authority", "members", "operator"])(
+test.each(["authority", "member-0", "member-2", "operator"])(
   "somebody else's Secret x-kvorum-%s is not touched, and the members go on as they are",
   async (purpose) => {
     const name = `x-kvorum-${purpose}`;

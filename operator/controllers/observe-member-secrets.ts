@@ -1,0 +1,85 @@
+import { leafIn } from "../certificates/leaf-in.ts";
+import { officeIn } from "../certificates/succession.ts";
+import { signsUnnoticed } from "../plan/authority-change.ts";
+import {
+  memberSecrets,
+  ORDINALS,
+  secretsOf,
+  wantedLayout,
+  type LayoutState,
+  type MemberSecrets,
+  type SecretLayout,
+} from "../resources/member-secrets.ts";
+import { isOfCluster } from "../resources/pod-template.ts";
+import { secretLayoutOf } from "../resources/tls-mode.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { certificateSecretName, memberSecretName, ordinalOfPod } from "../types/names.ts";
+import { certificateData, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
+import type { ClusterObjects } from "./cluster-objects.ts";
+import type { ControllerWorld } from "./controller-world.ts";
+
+type Caches = Pick<ControllerWorld, "informers" | "clock">;
+
+/** How it stands with the members' Secrets. */
+export interface ObservedMemberSecrets {
+  readonly needed: MemberSecrets;
+  /** Names of those that are there beside them. */
+  readonly spare: readonly string[];
+  /** What the next pods mount. */
+  readonly layout: SecretLayout;
+  /** Whether all of that is there. */
+  readonly areThere: boolean;
+  /** The first ordinal beyond the StatefulSet whose pod would find no certificate; undefined: there is none. */
+  readonly firstUncertified: number | undefined;
+}
+
+/** Looks which Secrets the members have, and which they need. */
+export function observeMemberSecrets(
+  world: Caches,
+  cluster: EtcdCluster,
+  objects: ClusterObjects,
+): ObservedMemberSecrets {
+  const state = layoutState(world, cluster, objects);
+  const isThere = (name: string): boolean => ownSecret(world, cluster, name) !== undefined;
+  const has = (layout: SecretLayout): boolean => namesOf(cluster, secretsOf([layout], state.size)).every(isThere);
+  const [wanted, needed] = [wantedLayout(state), memberSecrets(state)];
+  const layout = has(wanted) ? wanted : (state.template ?? wanted);
+  const names = namesOf(cluster, needed);
+  const stored = storedMemberSecrets(world, cluster).map(({ metadata }) => metadata.name);
+  const beyond = state.template === "PerMember" ? ORDINALS.slice(objects.statefulSet?.spec?.replicas) : [];
+  return {
+    needed,
+    // The shared one stays until each member has its own: nothing else says whom members trust.
+    spare: has(wanted) ? stored.filter((name) => !names.includes(name)) : [],
+    layout,
+    areThere: has(layout),
+    firstUncertified: beyond.find((ordinal) => !isThere(memberSecretName(cluster.metadata.name, ordinal))),
+  };
+}
+
+function namesOf({ metadata: { name } }: EtcdCluster, { hasShared, ordinals }: MemberSecrets): readonly string[] {
+  const shared = hasShared ? [certificateSecretName(name, "Members")] : [];
+  return [...shared, ...ordinals.map((ordinal) => memberSecretName(name, ordinal))];
+}
+
+function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, claims }: ClusterObjects): LayoutState {
+  const { metadata, spec, status } = cluster;
+  // A member that sleeps has only its claim, and one that has lost that too is still in the status.
+  const ordinals = [
+    ...[...pods, ...claims].map(({ ordinal }) => ordinal),
+    ...(status?.members ?? []).flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
+  ];
+  return {
+    template: secretLayoutOf(statefulSet?.spec?.template),
+    pods: pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? (secretLayoutOf(pod) ?? []) : [])),
+    canSign: canSign(world, cluster),
+    size: Math.max(1, spec.replicas, statefulSet?.spec?.replicas ?? 0, ...ordinals.map((ordinal) => ordinal + 1)),
+  };
+}
+
+function canSign(world: Caches, cluster: EtcdCluster): boolean {
+  if (cluster.spec.tls?.secrets) return false;
+  const shared = leafIn(certificateData(world, cluster, "Members"));
+  const office = officeIn(certificateData(world, cluster, "Authority"));
+  return !shared || (office !== undefined && signsUnnoticed(office, shared, world.clock.unixMs()));
+}

@@ -1,0 +1,47 @@
+import { MAX_REPLICAS } from "../types/etcd-cluster-spec.ts";
+
+/** Where members have their certificates from: one Secret for all of them, or one for each. */
+export type SecretLayout = "Shared" | "PerMember";
+
+/** Every ordinal that a member can have. */
+export const ORDINALS: readonly number[] = Array.from({ length: MAX_REPLICAS }, (_, ordinal) => ordinal);
+
+/** Which Secrets the members of a cluster need. */
+export interface MemberSecrets {
+  readonly hasShared: boolean;
+  /** Those that have one of their own. */
+  readonly ordinals: readonly number[];
+}
+
+/** What decides about them. */
+export interface LayoutState {
+  /** Undefined: there is none, or it has no TLS. */
+  readonly template: SecretLayout | undefined;
+  /** Of the pods that have TLS. */
+  readonly pods: readonly SecretLayout[];
+  /** Whether the operator can sign certificates that everybody takes who takes the shared one. */
+  readonly canSign: boolean;
+  /** How many ordinals are in use or wanted. */
+  readonly size: number;
+}
+
+/**
+ * What pods are to mount in the end. There is no way back: a certificate that is brought later is copied for each member, since
+ * no rollout could begin while the operator has the new one and the members have not.
+ */
+export function wantedLayout({ template, canSign }: LayoutState): SecretLayout {
+  return template === "PerMember" || canSign ? "PerMember" : "Shared";
+}
+
+/** The Secrets of these layouts. */
+export function secretsOf(layouts: readonly (SecretLayout | undefined)[], size: number): MemberSecrets {
+  return {
+    hasShared: layouts.includes("Shared"),
+    ordinals: layouts.includes("PerMember") ? ORDINALS.slice(0, size) : [],
+  };
+}
+
+/** A Secret is there before the first pod mounts it, and is looked after until the last one has gone. */
+export function memberSecrets(state: LayoutState): MemberSecrets {
+  return secretsOf([wantedLayout(state), state.template, ...state.pods], state.size);
+}
