@@ -8,13 +8,16 @@ const SLICE_KEYS = 5000;
 
 /** The versions that the keys of a range had at a revision: as many as are wanted, and the number of all. */
 export class FoundVersions {
-  readonly versions: KeyVersion[] = [];
+  versions: KeyVersion[] = [];
   /** Keys that had a value. */
   count = 0;
   readonly #revision: Revision;
+  readonly #passes: ((version: KeyVersion) => boolean) | undefined;
   #wanted: number;
 
-  constructor(revision: Revision, wanted: number) {
+  /** Versions that do not pass are only counted. */
+  constructor(revision: Revision, wanted: number, passes?: (version: KeyVersion) => boolean) {
+    this.#passes = passes;
     this.#revision = revision;
     this.#wanted = wanted;
   }
@@ -40,6 +43,7 @@ export class FoundVersions {
     const version = history.at(this.#revision);
     if (!version || version.isTombstone) return;
     this.count++;
+    if (this.#passes?.(version) === false) return;
     this.#wanted--;
     this.versions.push(version);
   };

@@ -58,10 +58,13 @@ export function* planRange(view: RangeView, request: RangeRequest): Fetching<Ran
   view.noteRange();
   const current = view.currentRevision;
   const revision = readRevision(view, Number(request.revision));
-  const found = new FoundVersions(revision, wantedBy(request));
+  const found = new FoundVersions(revision, wantedBy(request), filterOf(request));
   let rest = found.visit(view.index, keyRange(request.key, request.rangeEnd));
-  for (let planned = 0; rest; planned = found.versions.length) {
-    yield (found.versions.length - planned) * VERSION_BYTES;
+  for (let claimed = 0; rest;) {
+    const more = Math.max(0, found.versions.length - claimed);
+    claimed += more;
+    yield more * VERSION_BYTES;
+    found.versions = yield* contenders(found.versions, request);
     if (revision < view.cleanedRevision) throw new DomainError("compacted");
     rest = found.visit(view.index, rest);
   }
@@ -106,7 +109,7 @@ function* planOf(
   strip: RangeFrame["strip"],
 ): Slices<RangePlan> {
   const limit = limitOf(request);
-  const found = yield* sorted(versions.filter(filterOf(request)), request);
+  const found = yield* sorted(versions, request);
   const more = found.length > limit;
   const isByValue = request.sortTarget === SortTarget.VALUE;
   // Only their values tell which of them are beyond the limit.
@@ -121,13 +124,26 @@ function* planOf(
   return { needs, frame };
 }
 
-function filterOf(request: RangeRequest): (version: KeyVersion) => boolean {
-  if (!hasRevisionBounds(request)) return () => true;
+function filterOf(request: RangeRequest): ((version: KeyVersion) => boolean) | undefined {
+  if (!hasRevisionBounds(request)) return undefined;
   return ({ main, createRevision }) => isWithinRevisionBounds(request, { modRevision: main, createRevision });
 }
 
-/** The index gives keys in ascending order; by any other target than the key NONE means ascending, too. */
-/** In the order that a request asks for, as far as that needs no values. */
+/**
+ * Leaves out what can no longer come within the limit, once that is most of it: the newest key of a million is found without holding them
+ * all. One more than the limit stays, to tell that there is more, and equals stay in the order of their keys.
+ */
+function* contenders(versions: KeyVersion[], request: RangeRequest): Slices<KeyVersion[]> {
+  const kept = limitOf(request) + 1;
+  if (versions.length < 2 * kept || request.sortTarget === SortTarget.VALUE) return versions;
+  if (request.sortTarget !== SortTarget.KEY) return (yield* sorted(versions, request)).slice(0, kept);
+  return request.sortOrder === SortOrder.DESCEND ? versions.slice(-kept) : versions.slice(0, kept);
+}
+
+/**
+ * In the order that a request asks for, as far as that needs no values. The index gives keys in ascending order; by any other target
+ * than the key NONE means ascending, too.
+ */
 export function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
   const isDescending = request.sortOrder === SortOrder.DESCEND;
   const by = (field: (version: KeyVersion) => number): Slices<readonly KeyVersion[]> =>

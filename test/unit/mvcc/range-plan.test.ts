@@ -1,0 +1,50 @@
+import { create } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { planRange } from "../../../server/mvcc/range-plan.ts";
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+  RangeRequestSchema,
+} from "../../../server/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "../../support/test-machine.ts";
+
+const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
+/** Several slices of the index. */
+const KEYS = 16_000;
+
+const m = new TestMachine();
+for (let i = 0; i < KEYS * 1.25; i++) m.put(String((i * 7919) % KEYS).padStart(5, "0"), "v");
+
+test("a sorted range with a limit is the beginning of the same range without one", () => {
+  const request = fc.record({
+    sortOrder: fc.constantFrom(SortOrder.ASCEND, SortOrder.DESCEND),
+    sortTarget: fc.constantFrom(SortTarget.KEY, SortTarget.VERSION, SortTarget.CREATE, SortTarget.MOD),
+    minModRevision: fc.constantFrom(0n, 9000n, 19_999n),
+  });
+  fc.assert(
+    fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEYS), (init, limit) => {
+      const plan = (most: number) =>
+        m.run(planRange(m.machine.mvcc, create(RangeRequestSchema, { ...ALL, ...init, limit: BigInt(most) })));
+      const [all, { needs, frame }] = [plan(0).needs, plan(limit)];
+      expect(all.every(({ main }) => main >= init.minModRevision)).toBe(true);
+      expect(needs.map(({ main }) => main).join()).toBe(
+        all
+          .slice(0, limit)
+          .map(({ main }) => main)
+          .join(),
+      );
+      expect([frame.count, frame.more]).toEqual([KEYS, all.length > limit]);
+    }),
+    { numRuns: 60 },
+  );
+});
+
+test("the newest key is found without room for all", () => {
+  const request = { ...ALL, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.MOD, limit: 1n };
+  const claimed = (limit: bigint): number =>
+    [...planRange(m.machine.mvcc, create(RangeRequestSchema, { ...request, limit }))]
+      .filter((needs) => typeof needs === "number")
+      .reduce((sum, each) => sum + each);
+  expect(claimed(1n)).toBeLessThan(claimed(0n) / 2);
+});
