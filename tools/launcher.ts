@@ -33,6 +33,9 @@ export const NODE_FLAGS = [
   `--max-semi-space-size=${String(SEMI_SPACE_MIB)}`,
   `--heap-growing-percent=${String(HEAP_GROWING_PERCENT)}`,
   `--max-old-space-size-percentage=${String(OLD_SPACE_PERCENT)}`,
+  // V8 would make objects old from the start where many happened to be alive at one collection. A row of a scan then keeps its buffers until
+  // the next full one, which stops the loop for 50 ms to free them.
+  "--no-allocation-site-pretenuring",
   "--expose-gc",
 ] as const;
 

@@ -7,7 +7,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
-import { asBuffer, asBytes } from "./leveldown-bytes.ts";
+import { asBuffer, asValues } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
@@ -93,16 +93,12 @@ class LeveldownStore implements Store {
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
     const values = await this.#read(() =>
-      settle<unknown[]>("read", this.#folder, (done) => this.#database.getMany(keys as Buffer[], done)).catch(
-        (error: unknown) => this.#unreadable(error),
-      ),
+      settle<(Buffer | undefined)[]>("read", this.#folder, (done) =>
+        this.#database.getMany(keys as Buffer[], done as never),
+      ).catch((error: unknown) => this.#unreadable(error)),
     );
-    let length = 0;
-    const found = values.map((value) => {
-      if (!Buffer.isBuffer(value)) return undefined;
-      length += value.length;
-      return asBytes(value);
-    });
+    const length = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+    const found = asValues(values, length);
     collectYoungAfter(length);
     return found;
   }

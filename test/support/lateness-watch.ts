@@ -32,7 +32,8 @@ export class LatenessWatch {
   static async start(member: ClusterMember, options: { readonly isPreferred: boolean }): Promise<LatenessWatch> {
     const idle = fork(join(import.meta.dirname, "idle-process.ts"), { stdio: "inherit" });
     const watch = new LatenessWatch(member, idle);
-    await watch.#idleDelay();
+    // The first scrape runs code that is not compiled yet.
+    await watch.begin();
     for (const pid of options.isPreferred ? [member.pid, idle.pid] : []) if (pid !== undefined) runFirst(pid);
     return watch;
   }
