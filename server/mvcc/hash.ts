@@ -16,6 +16,8 @@ export interface HashPoint {
 
 /** A map that grows is copied as a whole: of a million entries in one map that would hold the event loop. */
 const SHARDS = 128;
+/** Revisions that share an entry, a bit each: as many as a small integer has. */
+const BITS = 30;
 
 /**
  * The revisions that a compaction at some revision keeps: per key the newest, unless that is a deletion. Asked only for
@@ -23,7 +25,7 @@ const SHARDS = 128;
  */
 export class KeepSet {
   readonly #compactRevision: Revision;
-  readonly #shards = Array.from({ length: SHARDS }, () => new RevisionMap<true>());
+  readonly #shards = Array.from({ length: SHARDS }, () => new RevisionMap<number>());
   #isEmpty = true;
 
   constructor(compactRevision: Revision) {
@@ -36,17 +38,28 @@ export class KeepSet {
   }
 
   has(main: Revision, sub: number): boolean {
-    return this.#shard(main).has(main, sub);
+    const [row, column, bit] = placeOf(main, sub);
+    return ((this.#shard(row).get(row, column) ?? 0) & bit) !== 0;
   }
 
   add(main: Revision, sub: number): void {
     this.#isEmpty = false;
-    if (main <= this.#compactRevision) this.#shard(main).set(main, sub, true);
+    if (main > this.#compactRevision) return;
+    const [row, column, bit] = placeOf(main, sub);
+    const shard = this.#shard(row);
+    shard.set(row, column, (shard.get(row, column) ?? 0) | bit);
   }
 
-  #shard(main: Revision): RevisionMap<true> {
-    return must(this.#shards[main % SHARDS]);
+  #shard(row: number): RevisionMap<number> {
+    return must(this.#shards[row % SHARDS]);
   }
+}
+
+/** Neighbours share an entry: the first changes of revisions that follow each other, and the later changes of one revision. */
+function placeOf(main: Revision, sub: number): readonly [row: number, column: number, bit: number] {
+  return sub === 0
+    ? [Math.floor(main / BITS), 0, 1 << (main % BITS)]
+    : [main, 1 + Math.floor(sub / BITS), 1 << (sub % BITS)];
 }
 
 export interface HashKvResult extends HashPoint {

@@ -16,10 +16,6 @@ export class RevisionMap<V> {
     return isNumber(main, sub) ? this.#byNumber.get(main * SUBS + sub) : this.#byMain.get(main)?.get(sub);
   }
 
-  has(main: Revision, sub: number): boolean {
-    return isNumber(main, sub) ? this.#byNumber.has(main * SUBS + sub) : this.#byMain.get(main)?.has(sub) === true;
-  }
-
   set(main: Revision, sub: number, value: V): void {
     if (isNumber(main, sub)) this.#byNumber.set(main * SUBS + sub, value);
     else this.#ofMain(main).set(sub, value);

@@ -1,0 +1,18 @@
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { KeepSet } from "../../../server/mvcc/hash.ts";
+
+test("a keep set has what was added up to its compact revision, and no neighbour of that", () => {
+  const base = fc.constantFrom(0, 2 ** 31 - 30, 2 ** 50);
+  const revision = fc.tuple(fc.nat(70), fc.oneof(fc.constant(0), fc.nat(70), fc.constant(40_000)));
+  fc.assert(
+    fc.property(base, fc.array(revision, { maxLength: 200, size: "max" }), (first, added) => {
+      const keep = new KeepSet(first + 60);
+      for (const [main, sub] of added) keep.add(first + main, sub);
+      const subs = [...Array.from({ length: 72 }, (_, sub) => sub), 40_000];
+      const all = Array.from({ length: 72 }, (_, main) => subs.map((sub) => [main, sub] as const)).flat();
+      const found = all.filter(([main, sub]) => keep.has(first + main, sub));
+      expect(new Set(found.map(String))).toEqual(new Set(added.filter(([main]) => main <= 60).map(String)));
+    }),
+  );
+});
