@@ -33,8 +33,13 @@ export class RecordColumns {
 
   get(main: Revision, sub: number): Uint8Array | undefined {
     if (this.isNext(main, sub)) return undefined;
-    let low = 0;
-    for (let high = this.#count - 1; low < high;) {
+    // Most revisions have one record, and a search over thousands is mostly a wait for memory.
+    const guess = main - (this.#numbers[MAIN] as number);
+    if (guess < 0) return undefined;
+    const isThere =
+      guess < this.#count && this.#numbers[guess * WIDTH + MAIN] === main && this.#numbers[guess * WIDTH + SUB] === sub;
+    let low = isThere ? guess : 0;
+    for (let high = isThere ? guess : this.#count - 1; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#isBefore(middle, main, sub)) low = middle + 1;
       else high = middle;
