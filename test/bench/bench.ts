@@ -102,7 +102,7 @@ function plan(): readonly Loads[] {
           access: "open",
           runs: [
             load("list", 100, 2000),
-            load("txn-mixed", 100, 30_000),
+            load("txn-mixed", 100, 5000),
             load("watch", 10, 5000),
             load("watch-latency", 10, 1000),
             load("lease-keepalive", 100, 60_000),
