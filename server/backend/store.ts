@@ -30,7 +30,7 @@ export interface StoreScan {
  * The arrays handed in must not be changed afterwards; the arrays handed out belong to the caller.
  */
 export interface Store {
-  /** The values in the order of the keys; undefined where there is none. */
+  /** The values in the order of the keys; undefined where there is none. They may share memory: one that is kept for long is copied. */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /** Atomic, and ordered after every earlier write. With `sync` this and all earlier writes survive a power cut. */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;

@@ -1,4 +1,5 @@
 import { must } from "../base/assert.ts";
+import { detached } from "../base/slab.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
@@ -68,7 +69,8 @@ function* batchOf(
     if (allowance.bytes <= 0) break;
     const record = must(fetched[at]);
     allowance.bytes -= record.length;
-    cache.remember(revision, record);
+    // It may be a view on all that was fetched with it, and be the only one of these that memory lacks by now.
+    cache.remember(revision, detached(record));
   }
   let next = 0;
   return records.map((record) => record ?? must(fetched[next++], "what is missing was fetched"));
