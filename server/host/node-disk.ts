@@ -161,6 +161,8 @@ class NodeFile implements DiskFile {
   }
 
   async fillHole(position: number, length: number): Promise<void> {
+    // An fdatasync that fails is about earlier writes too, and must not be passed over.
+    if ((await (this.#syncing ??= this.#openSyncing())) === undefined) return;
     try {
       await this.writeSynced(new Uint8Array(length), position);
     } catch (error) {

@@ -18,7 +18,7 @@ export interface DiskFile {
   size(): Promise<number>;
   /** Reserves space and sets the size; new bytes read as zero. */
   allocate(size: number): Promise<void>;
-  /** Gives blocks to a hole in the file, so that syncs there need no new metadata. A disk that is full may leave it a hole. */
+  /** Gives blocks to a hole in the file, so that syncs there need no new metadata. It may stay a hole, as on a full disk. */
   fillHole(position: number, length: number): Promise<void>;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;

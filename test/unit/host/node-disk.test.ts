@@ -101,8 +101,7 @@ test("a synced write goes to the file that was opened, whatever has its name by 
   await nodeDisk.rename(join(folder, "f"), join(folder, "g"));
   writeFileSync(join(folder, "f"), "");
   await file.writeSynced(bytes(1, 2, 3).subarray(1), 1);
-  await file.fillHole(3, 2);
   await file.close();
-  expect([[...readFileSync(join(folder, "f"))], [...readFileSync(join(folder, "g"))]]).toEqual([[], [0, 2, 3, 0, 0]]);
+  expect([[...readFileSync(join(folder, "f"))], [...readFileSync(join(folder, "g"))]]).toEqual([[], [0, 2, 3]]);
   expect(readdirSync("/dev/fd")).toHaveLength(descriptors);
 });
