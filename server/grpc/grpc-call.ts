@@ -155,7 +155,7 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     const bytes = this.method.encode(message);
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, bytes.length);
     options.onSent?.(this.method, bytes.length);
-    if (!isLent(bytes)) options.onGarbage?.(bytes.length);
+    if (!session.givesBack || !isLent(bytes)) options.onGarbage?.(bytes.length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
     this.#hasBegunAnswer = true;
     session.streams.send(this.stream, prefixOf(bytes.length));

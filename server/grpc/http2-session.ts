@@ -22,6 +22,7 @@ const LAST_ANSWER_MS = 30_000;
 export class Http2Session<Owner> implements Session<Owner> {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
+  readonly givesBack = true;
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;

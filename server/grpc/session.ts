@@ -14,6 +14,8 @@ export interface Session<Owner> {
   readonly streams: AnswerStreams<Owner>;
   /** Bytes of answers that wait for the client. */
   readonly waitingBytes: number;
+  /** Whether it gives borrowed buffers back once they are sent (`base/lent-buffer`). */
+  readonly givesBack: boolean;
   /** The account of a request that takes so many bytes to begin with. */
   openCall(bytes: number): CallAccount;
   /** To be called after something has been given to `streams`: it leaves at the end of this turn. */

@@ -21,6 +21,7 @@ export type SessionReports = Pick<Reports, "counted" | "request" | "data" | "las
 export class DistantSession<Owner> implements Session<Owner>, AnswerStreams<Owner>, SessionReports {
   readonly socket: Socket;
   readonly streams: AnswerStreams<Owner> = this;
+  readonly givesBack = false;
   waitingBytes = 0;
   readonly #parts: SessionParts<Owner>;
   readonly #tell: Tell<Orders>;
