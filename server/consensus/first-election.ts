@@ -1,8 +1,15 @@
 import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
+import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 
 /** How many ticks the first member of a new cluster hurries its election. */
 const HURRIED_TICKS = 20;
+
+/**
+ * Ticks after which an only voter elects itself. If it runs on a copy from a time when it was alone, the others have tried its port by
+ * then, and told it (`rollback-guard`).
+ */
+const LONE_TICKS = 3;
 
 /** What a member knows when it starts. */
 export interface StartOfMember {
@@ -37,13 +44,21 @@ export class FirstElection {
 
   /**
    * Nobody leads a new cluster yet, and its members have nothing to wait for: the one with the smallest id asks for votes
-   * at every tick until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
+   * at every tick until somebody leads. A pre-vote that fails because the others are not up yet harms nobody. Nor does an only
+   * voter wait for a random time, which is there to keep candidates apart.
    */
   beforeTick(): void {
     const { isFresh, peers, selfId, log } = this.#start;
-    if (!isFresh || log.hardState.term === 0 || this.#ticks >= HURRIED_TICKS) return;
+    if (log.hardState.term === 0 || this.#ticks >= HURRIED_TICKS) return;
     this.#ticks++;
     const { leader, term } = this.#raft.basicStatus();
-    if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
+    if (leader !== NO_NODE) return;
+    const isFirstFounder = isFresh && term <= 1 && peers.every((peer) => peer.id >= selfId);
+    if (isFirstFounder || (this.#ticks === LONE_TICKS && this.#isOnlyVoter())) this.#raft.campaign();
+  }
+
+  #isOnlyVoter(): boolean {
+    const voters = jointVoters(this.#raft.status().configuration);
+    return voters.size === 1 && voters.has(this.#start.selfId);
   }
 }
