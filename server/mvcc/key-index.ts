@@ -4,6 +4,8 @@ import type { KeyBlock } from "./key-block.ts";
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyVersion } from "./key-version.ts";
 
+const NONE: readonly KeyVersion[] = [];
+
 /**
  * The history of one key, as a handle: the numbers are in the key's block. It is valid until keys come to the index
  * or leave it, a visitor's one only during the visit; new versions of keys that are there do not disturb it.
@@ -47,15 +49,18 @@ export class KeyIndex implements KeyHistory {
     return this.#block.newest(this.#slot);
   }
 
-  /** All versions up to a revision, oldest first. */
-  versionsTo(revision: Revision): readonly KeyVersion[] {
+  /** The versions after one revision and up to another, oldest first. */
+  versionsBetween(after: Revision, revision: Revision): readonly KeyVersion[] {
     const { past } = this.#block;
+    const main = this.#block.main(this.#slot);
+    if (main <= after) return NONE;
     const versions: KeyVersion[] = [];
     if (past) {
       const count = past.countTo(this.#slot, revision);
-      for (let ordinal = 0; ordinal < count; ordinal++) versions.push(past.get(this.#slot, ordinal));
+      for (let ordinal = past.countTo(this.#slot, after); ordinal < count; ordinal++)
+        versions.push(past.get(this.#slot, ordinal));
     }
-    if (this.#block.main(this.#slot) <= revision) versions.push(this.newest());
+    if (main <= revision) versions.push(this.newest());
     return versions;
   }
 

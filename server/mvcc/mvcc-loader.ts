@@ -49,17 +49,11 @@ export class MvccLoader {
     return this.#rows;
   }
 
-  /** A page of the saved index: before all rows, which begin after its revision. */
+  /** A page of the saved index: before all rows, which begin after its revision. A later page may have newer versions of the same key. */
   indexPage(page: Uint8Array): void {
     for (const { key, lease, versions } of readIndexPage(page)) {
-      let known = this.#index.get(key);
-      for (const version of versions) {
-        this.#index.add(key, known, version);
-        known ??= this.#index.get(key);
-        this.#sizes.added(version.rowBytes);
-        this.#lastRevision = Math.max(this.#lastRevision, version.main);
-      }
-      if (lease !== 0n) this.leases.set(key, lease);
+      for (const version of versions) this.#add(key, version);
+      this.#attach(key, lease);
     }
   }
 
@@ -84,11 +78,19 @@ export class MvccLoader {
       Number(kv.version),
       rowBytes,
     );
-    this.#index.add(name, this.#index.get(name), version);
-    this.#sizes.added(rowBytes);
-    if (kv.lease !== 0n) this.leases.set(name, kv.lease);
-    else if (this.leases.size > 0) this.leases.delete(name);
-    this.#lastRevision = revision.main;
+    this.#add(name, version);
+    this.#attach(name, kv.lease);
     this.#rows++;
+  }
+
+  #add(key: ByteString, version: KeyVersion): void {
+    this.#index.add(key, this.#index.get(key), version);
+    this.#sizes.added(version.rowBytes);
+    this.#lastRevision = Math.max(this.#lastRevision, version.main);
+  }
+
+  #attach(key: ByteString, lease: LeaseId): void {
+    if (lease !== 0n) this.leases.set(key, lease);
+    else if (this.leases.size > 0) this.leases.delete(key);
   }
 }

@@ -6,16 +6,19 @@ import { decodeRevision } from "../backend/revision.ts";
 
 /**
  * The index of keys, saved in the store now and then: a start reads it in pages and then only the records that came after it,
- * instead of every record. Pages go into one of two places in turn, and count once the head names them.
+ * instead of every record. A whole index goes into one of two places in turn, and pages with newer versions are added behind it.
+ * Pages count once the head names them.
  */
 export interface SavedIndexHead {
   readonly place: 0 | 1;
   readonly pages: number;
   /** Pages that may lie in the other place. */
   readonly otherPages: number;
+  /** Versions on all pages, those that compactions have dropped since among them. */
+  readonly records: number;
   /** It knows every version up to here, and none after it. */
   readonly revision: Revision;
-  /** The last compaction that it has seen; -1: none. */
+  /** The last compaction that all pages have seen; -1: none. */
   readonly compactRevision: Revision;
 }
 
@@ -31,7 +34,8 @@ export const OWN_ROWS: StoreRange = {
 
 export function pageKey(place: 0 | 1, page: number): Uint8Array {
   const key = new Uint8Array(6);
-  key.set([PAGES, place]);
+  // Each format has its own places: a release that cannot read the head must not write over the pages that it names.
+  key.set([PAGES, 2 * (FORMAT - 1) + place]);
   new DataView(key.buffer).setUint32(2, page);
   return bucketKey(PRIVATE, key);
 }
@@ -70,7 +74,7 @@ export function headRow(head: SavedIndexHead): StoreOperation {
 }
 
 /** A release that finds another one reads all records. */
-const FORMAT = 1;
+const FORMAT = 2;
 
 function ascii(text: string): Uint8Array {
   return new TextEncoder().encode(text);

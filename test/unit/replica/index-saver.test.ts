@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import { MemoryStore } from "../../../server/backend/memory-store.ts";
+import { must } from "../../../server/base/assert.ts";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { IndexSaver } from "../../../server/replica/index-saver.ts";
 import { StoreFlusher } from "../../../server/replica/store-flusher.ts";
 import { Turns } from "../../../server/replica/turns.ts";
 import { loadStore } from "../../../server/volume/load-store.ts";
-import { readSavedIndexHead, usableSavedIndex } from "../../../server/volume/saved-index.ts";
+import { readSavedIndexHead, usableSavedIndex, type SavedIndexHead } from "../../../server/volume/saved-index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
@@ -32,7 +33,7 @@ function setUp(leastRecords: number) {
 function contents({ mvcc, lessor, sizes }: StateMachine) {
   const keys: unknown[] = [];
   mvcc.index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
-    keys.push([history.key, history.versionsTo(Infinity), lessor.leaseOf(history.key)]);
+    keys.push([history.key, history.versionsBetween(0, Infinity), lessor.leaseOf(history.key)]);
   });
   const { currentRevision, compactRevision, keyCount } = mvcc;
   return { keys, keyCount, currentRevision, compactRevision, inUse: sizes.dbSizeInUse };
@@ -92,18 +93,53 @@ test.each(Array.from({ length: 40 }, (_, seed) => seed))(
   },
 );
 
-test("it is saved again only when there are as many new records as there were", async () => {
-  const { member, store, clock, saver } = setUp(100);
-  const saved = new Set<number>();
-  for (let i = 0; i < 1000; i++) {
-    member.put(`k${String(i)}`, "");
-    saver.onApplied();
-    for (let turn = 0; turn < 5; turn++) {
-      clock.advance(3000);
-      await new Promise(setImmediate);
-    }
-    const head = await readSavedIndexHead(store);
-    if (head) saved.add(head.revision);
+type Setting = ReturnType<typeof setUp>;
+
+/** Lets the saver do what it wants to, and says what is saved then. */
+async function savedAfterRest({ store, clock, saver }: Setting): Promise<SavedIndexHead | undefined> {
+  saver.onApplied();
+  for (let turn = 0; turn < 5; turn++) {
+    clock.advance(3000);
+    await new Promise(setImmediate);
   }
-  expect([...saved]).toEqual([101, 201, 401, 801]);
+  return readSavedIndexHead(store);
+}
+
+function putKeys({ member }: Setting, count: number, lease = 0n): void {
+  for (let i = 0; i < count; i++) member.put(`k${String(i)}`, "", lease);
+}
+
+test("new records are added to what is saved, a page for some of them", async () => {
+  const setting = setUp(100);
+  const saved = new Map<number, string>();
+  for (let i = 0; i < 200; i++) {
+    setting.member.put(`k${String(i)}`, "");
+    const head = await savedAfterRest(setting);
+    if (head) saved.set(head.revision, `${String(head.pages)} in place ${String(head.place)}`);
+  }
+  expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
+});
+
+test("a key that has left its lease on a later page is on none after a start", async () => {
+  const setting = setUp(100);
+  setting.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
+  putKeys(setting, 100, 5n);
+  await savedAfterRest(setting);
+  putKeys(setting, 50);
+  expect(await savedAfterRest(setting)).toMatchObject({ pages: 2, place: 0 });
+  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
+});
+
+test("compactions that stay behind the saved index do not let it grow without end", async () => {
+  const setting = setUp(100);
+  let revision = 0;
+  for (let round = 0; round < 20; round++) {
+    if (revision > 0) compact(setting.member, revision, true);
+    putKeys(setting, 100);
+    const head = must(await savedAfterRest(setting));
+    expect(head.records).toBeLessThanOrEqual(300);
+    expect(head.revision).toBeGreaterThan(revision);
+    revision = head.revision;
+  }
+  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
 });
