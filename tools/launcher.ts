@@ -10,8 +10,6 @@ const THREAD_POOL_SIZE = 8;
  * its collections twice as long, without more puts a second.
  */
 const SEMI_SPACE_MIB = 8;
-/** How much the old generation may grow before it is collected: V8's own choice takes a third more memory, for no less CPU. */
-const HEAP_GROWING_PERCENT = 60;
 
 /**
  * How much of the machine's memory, or of the container's, the old generation may take. By itself V8 takes as much of a small one, and
@@ -19,24 +17,19 @@ const HEAP_GROWING_PERCENT = 60;
  */
 const OLD_SPACE_PERCENT = 50;
 
-/** The same for the operator, which is idle most of its time: less memory counts for more than a faster collection. */
+/** Young generation and growth of the old one for the operator, which is idle most of its time: less memory counts for more than a faster collection. */
 const OPERATOR_SEMI_SPACE_MIB = 2;
 const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
- * What the pinned Node is started with; `--expose-gc` is for `server/host/young-collection.ts`. SIGUSR1 ends a server, as it
+ * What the pinned Node is started with; more is set in `server/host/tune-collector.ts`. SIGUSR1 ends a server, as it
  * does in Go, and opens no debugger.
  */
 export const NODE_FLAGS = [
   "--no-warnings",
   "--disable-sigusr1",
   `--max-semi-space-size=${String(SEMI_SPACE_MIB)}`,
-  `--heap-growing-percent=${String(HEAP_GROWING_PERCENT)}`,
   `--max-old-space-size-percentage=${String(OLD_SPACE_PERCENT)}`,
-  // V8 would make objects old from the start where many happened to be alive at one collection. A row of a scan then keeps its buffers until
-  // the next full one, which stops the loop for 50 ms to free them.
-  "--no-allocation-site-pretenuring",
-  "--expose-gc",
 ] as const;
 
 /** What it is started with for the operator. */

@@ -1,3 +1,5 @@
+import { tuneCollector } from "../host/tune-collector.ts";
 import { kvorumMain } from "./kvorum.ts";
 
+tuneCollector();
 await kvorumMain(process.argv.slice(2));

@@ -12,7 +12,7 @@ let passedBytes = 0;
  * and then stop the event loop for as long as it takes to free them all, or collect the whole heap several times a second
  * for the memory's sake. Collected every few megabytes this takes well below a millisecond.
  *
- * Needs Node's `--expose-gc`, which our launchers give; without it, nothing is done.
+ * Needs `tune-collector`, which our executables call; without it, nothing is done.
  */
 export function collectYoungAfter(bytes: number): void {
   passedBytes += bytes;

@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { GrpcServer } from "../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../server/grpc/shared-listener.ts";
 import { ProcessGuard } from "../../server/host/process-guard.ts";
+import { tuneCollector } from "../../server/host/tune-collector.ts";
 import { jsonLogger } from "../../server/observability/json-logger.ts";
 import {
   KV,
@@ -17,6 +18,7 @@ import { bindService } from "../../server/rpc/service.ts";
  * A server whose calls do nothing: the transport's ceiling, which no member over it can exceed. Runs as a process of its
  * own (`node empty-server.ts`), listens on the port that it is given, and prints one line when it serves.
  */
+tuneCollector();
 const guard = new ProcessGuard(jsonLogger(process.stderr, "info", "empty-server"));
 const grpc = new GrpcServer(
   bindService(KV, {

@@ -12,6 +12,6 @@ test("the image sets what the shell scripts set", () => {
 
 test("the kernel starts Node with all flags", () => {
   const [first = ""] = directLauncher("lib/etcd.js").split("\n");
-  expect(first).toMatch(/^#!\/usr\/bin\/env -S node --.* --expose-gc$/);
+  expect(first).toMatch(/^#!\/usr\/bin\/env -S node --.* --max-old-space-size-percentage=\d+$/);
   expect(first.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
 });
