@@ -26,11 +26,6 @@ function turnOnByHand(): void {
 
 const isOn = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 test("a healthy cluster on which somebody turns authentication on serves and says what is wanted, and goes on without it", async () => {
   const growth = SITUATIONS.find(({ name }) => name === "three become five");
   await growth?.prepare(simulation);
@@ -57,7 +52,7 @@ test.each([1, 3])(
     await healthyCluster(simulation, { replicas, storage: { size: "1Gi" }, ...PLAIN });
     turnOnByHand();
     await simulation.untilAtRest("it is told", () => told("Degraded") === "True LoginRequired");
-    await lives({ tls: { mode: "Optional" }, auth: { enabled: false } });
+    await simulation.lives({ tls: { mode: "Optional" }, auth: { enabled: false } });
     expect([isOn(), told("Ready")]).toEqual([false, "True ClusterAvailable"]);
   },
 );
@@ -65,7 +60,7 @@ test.each([1, 3])(
 test("a cluster goes over to TLS with authentication on", async () => {
   await healthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, ...PLAIN });
   turnOnByHand();
-  await lives({ tls: { mode: "Required" } });
+  await simulation.lives({ tls: { mode: "Required" } });
   expect([isOn(), told("Ready"), simulation.cluster().status?.tls?.mode]).toEqual([
     true,
     "True ClusterAvailable",
@@ -79,25 +74,25 @@ describe("spec.auth", () => {
   test("turns authentication on, and the operator goes on, and off again before TLS goes", async () => {
     await healthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
     expect([isOn(), simulation.cluster().status?.auth]).toEqual([true, { enabled: true }]);
-    await lives({ replicas: 2 });
+    await simulation.lives({ replicas: 2 });
     expect(simulation.cluster().status?.voters).toBe(2);
-    await lives({ auth: { enabled: false }, tls: { mode: "Disabled" } });
+    await simulation.lives({ auth: { enabled: false }, tls: { mode: "Disabled" } });
     expect([isOn(), told("Ready")]).toEqual([false, "True ClusterAvailable"]);
     expect(simulation.cluster().status?.tls?.mode).toBe("Disabled");
   });
 
   test("that says nothing leaves it as it is, and TLS stays as long as it is on", async () => {
     await healthyCluster(simulation, { ...SPEC, auth: { enabled: true } });
-    await lives({ auth: null });
+    await simulation.lives({ auth: null });
     expect([isOn(), simulation.cluster().status?.auth]).toEqual([true, undefined]);
-    await lives({ tls: { mode: "Disabled" } });
+    await simulation.lives({ tls: { mode: "Disabled" } });
     expect([isOn(), told("Progressing"), told("Available")]).toEqual([
       true,
       "False TlsNeeded",
       "True ClusterAvailable",
     ]);
     expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
-    await lives({ auth: { enabled: false } });
+    await simulation.lives({ auth: { enabled: false } });
     expect([isOn(), simulation.cluster().status?.tls?.mode]).toEqual([false, "Disabled"]);
   });
 });

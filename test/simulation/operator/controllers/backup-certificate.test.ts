@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
 import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
 import { etcdBackup } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -13,8 +12,6 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
-
 /** The cluster's Secrets that the Job of a backup mounts. */
 async function mountedByBackup(): Promise<readonly string[]> {
   simulation.objects.create("backups", etcdBackup());
@@ -25,7 +22,7 @@ async function mountedByBackup(): Promise<readonly string[]> {
 
 test("a backup's Job has a key of its own, and never sees the operator's", async () => {
   expect(await mountedByBackup()).toEqual(["x-kvorum-backup"]);
-  const [backup, operator] = [dataOf("x-kvorum-backup"), dataOf("x-kvorum-operator")];
+  const [backup, operator] = [simulation.dataOf("x-kvorum-backup"), simulation.dataOf("x-kvorum-operator")];
   expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
   expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretData, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { secretData } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import type { CertificateRequest } from "../../../../server/host/issue-certificate.ts";
 import { BROUGHT, broughtSecret, company, type Company } from "../../../support/brought-secrets.ts";
@@ -20,7 +20,6 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
 const told = () => findCondition(simulation.cluster().status?.conditions, "Progressing")?.message;
 const rest = () => simulation.untilAtRest("that is all", () => true);
 const untilWell = () => simulation.untilAtRest("the cluster is well", () => isWell(simulation));
@@ -49,7 +48,7 @@ test("a new cluster waits for Secrets that are meant for it, and then has those 
   await untilWell();
   const own = simulation.objects.list("secrets").filter(({ metadata }) => metadata.name.startsWith("x-"));
   expect(own.map(({ metadata }) => metadata.name).toSorted()).toEqual(["x-kvorum-members", "x-kvorum-operator"]);
-  expect(dataOf("x-kvorum-members")).toEqual(dataOf("members"));
+  expect(simulation.dataOf("x-kvorum-members")).toEqual(simulation.dataOf("members"));
   expect(JSON.stringify(simulation.objects.get("configMaps", "x-connection"))).toContain("BEGIN CERTIFICATE");
 });
 
@@ -63,7 +62,7 @@ test("a plain cluster goes over to them, also without one for applications", asy
 
 test("what is unfit is told and reaches no pod; what is renewed is taken without a restart", async () => {
   await founded();
-  const [before, { everPods }] = [dataOf("x-kvorum-members"), simulation.nature];
+  const [before, { everPods }] = [simulation.dataOf("x-kvorum-members"), simulation.nature];
   const rows: readonly (readonly [Name, Partial<CertificateRequest>, words: string])[] = [
     ["members", { hosts: ["x-client", "x-0.x-peers.ns.svc"] }, "it does not name *.x-peers.ns.svc, x-client.ns.svc"],
     ["members", { notAfter: new Date(Date.now() - 1000) }, "it expired at"],
@@ -75,11 +74,14 @@ test("what is unfit is told and reaches no pod; what is renewed is taken without
   for (const [name, different, words] of rows) {
     await bring(name, first, different);
     await simulation.untilAtRest(words, () => told()?.includes(`Secret ${name} cannot be used: ${words}`) === true);
-    expect(dataOf("x-kvorum-members")).toEqual(before);
+    expect(simulation.dataOf("x-kvorum-members")).toEqual(before);
   }
   for (const name of ALL) await bring(name);
   await untilWell();
-  expect([dataOf("x-kvorum-members"), simulation.nature.everPods]).toEqual([dataOf("members"), everPods]);
+  expect([simulation.dataOf("x-kvorum-members"), simulation.nature.everPods]).toEqual([
+    simulation.dataOf("members"),
+    everPods,
+  ]);
 });
 
 test("a certificate that expires in use is told", async () => {
@@ -95,33 +97,36 @@ test("a certificate that expires in use is told", async () => {
 
 test("another root is taken in three rounds, and never at one stroke", async () => {
   await founded();
-  const [before, second] = [dataOf("x-kvorum-members"), await company("second")];
+  const [before, second] = [simulation.dataOf("x-kvorum-members"), await company("second")];
   await bring("members", second);
   await rest();
   expect(told()).toContain("Secret members and the certificates in use do not trust each other");
-  expect(dataOf("x-kvorum-members")).toEqual(before);
+  expect(simulation.dataOf("x-kvorum-members")).toEqual(before);
   const root = first.root + second.root;
   for (const by of [{ ...first, root }, { ...second, root }, second]) {
     for (const name of ALL) await bring(name, by);
     await untilWell();
   }
-  expect(dataOf("x-connection")).toMatchObject(secretData({ "ca.crt": second.root }));
+  expect(simulation.dataOf("x-connection")).toMatchObject(secretData({ "ca.crt": second.root }));
 });
 
 test("a cluster with the operator's certificates keeps them until somebody deletes them", async () => {
   await healthyCluster(simulation, SPEC);
   const { everPods } = simulation.nature;
-  const before = dataOf("x-kvorum-member-0");
+  const before = simulation.dataOf("x-kvorum-member-0");
   for (const name of ALL) await bring(name);
   simulation.objects.patch("clusters", "x", { spec: { tls: { secrets: BROUGHT } } });
   await rest();
-  expect([told(), dataOf("x-kvorum-member-0")]).toEqual([expect.stringContaining("do not trust each other"), before]);
+  expect([told(), simulation.dataOf("x-kvorum-member-0")]).toEqual([
+    expect.stringContaining("do not trust each other"),
+    before,
+  ]);
   for (const { metadata } of simulation.objects.list("secrets"))
     if (metadata.name.startsWith("x-")) simulation.objects.delete("secrets", metadata.name);
   await untilWell();
-  expect(dataOf("x-kvorum-member-0")).toEqual(dataOf("members"));
+  expect(simulation.dataOf("x-kvorum-member-0")).toEqual(simulation.dataOf("members"));
   simulation.objects.patch("clusters", "x", { spec: { tls: null } });
   await untilWell();
-  expect(dataOf("x-kvorum-member-0")["tls.crt"]).not.toBe(dataOf("members")["tls.crt"]);
+  expect(simulation.dataOf("x-kvorum-member-0")["tls.crt"]).not.toBe(simulation.dataOf("members")["tls.crt"]);
   expect(simulation.nature.everPods).toBe(everPods);
 });

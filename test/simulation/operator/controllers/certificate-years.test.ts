@@ -16,23 +16,10 @@ let simulation: Simulation;
 beforeEach(async () => {
   simulation = await Simulation.start();
   await healthyCluster(simulation);
-  await lives({ tls: { mode: "Required" } });
+  await simulation.lives({ tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object = {}): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
-/** Sets the clock, without running the timers of all those days. */
-function after(days: number): Promise<void> {
-  simulation.clock.nowMs += days * DAY_MS;
-  simulation.passTime(0);
-  return lives();
-}
-
-const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
 const secrets = () =>
   [
     "x-kvorum-member-0",
@@ -41,8 +28,8 @@ const secrets = () =>
     "x-kvorum-operator",
     "x-kvorum-backup",
     "x-connection",
-  ].map(dataOf);
-const hosts = () => certificateIn(dataOf("x-kvorum-member-2"))?.subjectAltName;
+  ].map((name) => simulation.dataOf(name));
+const hosts = () => certificateIn(simulation.dataOf("x-kvorum-member-2"))?.subjectAltName;
 
 /** Whether the holder of each of these accepts each of them now. */
 function acceptEachOther(held: readonly SecretData[]): boolean {
@@ -59,25 +46,25 @@ const EVENTS = {
   authority: async (name: string) => {
     const metadata = { name, namespace: "ns", labels: { "kvorum.io/authority-of": "x" } };
     simulation.objects.create("secrets", { metadata, data: (await clusterSecrets()).Authority });
-    await lives({ tls: { authoritySecretRef: { name } } });
+    await simulation.lives({ tls: { authoritySecretRef: { name } } });
   },
   host: async (name: string) => {
-    await lives({ tls: { names: [name] } });
+    await simulation.lives({ tls: { names: [name] } });
     expect(hosts()).toContain(name);
   },
   loss: () => {
     simulation.objects.delete("secrets", "x-connection");
-    return lives();
+    return simulation.lives();
   },
-  months: () => after(80),
+  months: () => simulation.after(80),
 };
 const NAMES = ["authority", "host", "loss", "months"] as const;
 
 test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as const)))(
   "a member that has missed up to 80 days is never cut off, and the first authority leaves: authority, %s, %s",
   async (...events) => {
-    const original = certificateIn(dataOf("x-kvorum-authority"))?.toString();
-    await after(200);
+    const original = certificateIn(simulation.dataOf("x-kvorum-authority"))?.toString();
+    await simulation.after(200);
     const replaced: { readonly atMs: number; readonly held: readonly SecretData[] }[] = [];
     const years = Array.from({ length: 9 }, () => "months" as const);
     for (const [at, event] of (["authority", ...events, ...years] as const).entries()) {
@@ -88,17 +75,17 @@ test.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second] as cons
         true,
       );
     }
-    expect(trustedIn(dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
+    expect(trustedIn(simulation.dataOf("x-kvorum-member-2")).map(String)).not.toContain(original);
   },
 );
 
 test("when the authority's key is lost, a new host waits until the members can know the next one", async () => {
   const before = secrets();
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await lives({ tls: { names: ["new.example"] } });
+  await simulation.lives({ tls: { names: ["new.example"] } });
   const told = secrets();
   expect(acceptEachOther([...before, ...told])).toBe(true);
-  await after(0.01);
+  await simulation.after(0.01);
   expect(hosts()).toContain("new.example");
   expect(acceptEachOther([...told, ...secrets()])).toBe(true);
 });
@@ -108,13 +95,13 @@ test("a new authority signs only after all Secrets trust it, however long that t
   const refusal = new KubeError({ kind: "Forbidden" }, "a policy", { status: 403 });
   simulation.kube.refuse = ({ name }) => (name === "x-connection" ? refusal : undefined);
   await EVENTS.authority("next");
-  await after(100);
+  await simulation.after(100);
   await EVENTS.host("new.example");
   expect(acceptEachOther(secrets())).toBe(true);
   const phases = [phase()];
   simulation.kube.refuse = () => undefined;
   for (const days of [1, 89, 2, 250, 250, 250]) {
-    await after(days);
+    await simulation.after(days);
     phases.push(phase());
   }
   expect(phases).toEqual(["Announcing", "Introducing", "Introducing", "Retiring", "Retiring", undefined, undefined]);
@@ -122,23 +109,23 @@ test("a new authority signs only after all Secrets trust it, however long that t
 
 test("when the authority's key is lost, an overdue renewal waits until the members can know the next one", async () => {
   const before = secrets();
-  await lives({ paused: true });
-  await after(350);
+  await simulation.lives({ paused: true });
+  await simulation.after(350);
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await lives({ paused: false });
+  await simulation.lives({ paused: false });
   expect(acceptEachOther([...before, ...secrets()])).toBe(true);
-  await after(0.01);
-  await lives({ paused: true });
-  await after(100);
+  await simulation.after(0.01);
+  await simulation.lives({ paused: true });
+  await simulation.after(100);
   expect(acceptEachOther(secrets())).toBe(true);
 });
 
 test("a cluster that slept past every expiry date gets certificates by itself", async () => {
-  await lives({ replicas: 0 });
-  await lives({ paused: true });
-  await after(4000);
+  await simulation.lives({ replicas: 0 });
+  await simulation.lives({ paused: true });
+  await simulation.after(4000);
   expect(acceptEachOther(secrets())).toBe(false);
-  await lives({ paused: false, replicas: 3 });
+  await simulation.lives({ paused: false, replicas: 3 });
   expect(acceptEachOther(secrets())).toBe(true);
   expect(simulation.cluster().status?.readyReplicas).toBe(3);
 });

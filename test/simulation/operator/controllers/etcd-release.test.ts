@@ -17,15 +17,10 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 async function losesItsStatefulSet(): Promise<void> {
-  await lives({ replicas: 0 });
+  await simulation.lives({ replicas: 0 });
   simulation.objects.delete("statefulSets", "x");
-  await lives({ replicas: 1 });
+  await simulation.lives({ replicas: 1 });
 }
 
 test("a new cluster stands in for etcd 3.7, whatever becomes of its StatefulSet", async () => {
@@ -36,10 +31,10 @@ test("a new cluster stands in for etcd 3.7, whatever becomes of its StatefulSet"
 
 test("a cluster of 3.6 rises only when its spec says so, and does not fall when that is taken out", async () => {
   await healthyCluster(simulation, { ...SPEC, server: { compatibility: "v3.6" } });
-  await lives({ server: { compatibility: null } });
+  await simulation.lives({ server: { compatibility: null } });
   await losesItsStatefulSet();
   expect([...seen]).toEqual(["v3.6"]);
-  await lives({ server: { compatibility: "v3.7" } });
-  await lives({ server: { compatibility: null } });
+  await simulation.lives({ server: { compatibility: "v3.7" } });
+  await simulation.lives({ server: { compatibility: null } });
   expect(simulation.cluster().status?.etcdVersion).toBe("3.7.0");
 });

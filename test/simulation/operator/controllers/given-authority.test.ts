@@ -17,11 +17,6 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 /** Makes the Secret mine, as a user does; returns which authority is in it. */
 async function bring(labels: Readonly<Record<string, string>>, more: object = {}): Promise<string | undefined> {
   const [wanted] = clusterCertificates(etcdCluster({}, "elsewhere"));
@@ -37,7 +32,7 @@ const told = (): string => JSON.stringify(simulation.cluster().status?.condition
 
 test("a cluster waits for the authority that it is to have, and takes none that is not meant for it", async () => {
   const authority = await bring({ "kvorum.io/authority-of": "y" });
-  await lives({ tls: TLS });
+  await simulation.lives({ tls: TLS });
   expect(told()).toContain("Secret mine is not there, or has not the label kvorum.io/authority-of=x");
   expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
   simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
@@ -46,11 +41,11 @@ test("a cluster waits for the authority that it is to have, and takes none that 
 });
 
 test("a cluster goes over to another authority without a restart: all trust both, and show what they have", async () => {
-  await lives({ tls: { mode: "Required" } });
+  await simulation.lives({ tls: { mode: "Required" } });
   const pods = simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const [former, shown] = [dataOf("authority"), dataOf("member-0")].map((data) => certificateIn(data)?.fingerprint256);
   const authority = await bring({ "kvorum.io/authority-of": "x" });
-  await lives({ tls: TLS });
+  await simulation.lives({ tls: TLS });
   expect(certificateIn(dataOf("member-0"))?.fingerprint256).toBe(shown);
   for (const purpose of ["member-0", "operator"])
     expect(trustedIn(dataOf(purpose)).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority, former]);
@@ -73,19 +68,19 @@ function issue(uid: string): Promise<string | undefined> {
 
 test("an issuer is asked for an authority, and one that was left by a former cluster is not taken", async () => {
   await issue("former");
-  await lives({ tls: BY_ISSUER });
+  await simulation.lives({ tls: BY_ISSUER });
   expect(told()).toContain("Issuer company has not signed the cluster's authority yet");
   simulation.objects.delete("secrets", ISSUED);
   const authority = await issue(simulation.cluster().metadata.uid);
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
   expect(trustedIn(dataOf("member-0")).map(({ fingerprint256 }) => fingerprint256)).toEqual([authority]);
-  await lives({ tls: { issuerRef: { name: "next" } } });
+  await simulation.lives({ tls: { issuerRef: { name: "next" } } });
   expect(simulation.objects.get("certificates", ISSUED)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });
 
 test("cert-manager is not sent to overwrite somebody else's Secret", async () => {
   await bring({}, { name: ISSUED });
-  await lives({ tls: BY_ISSUER });
+  await simulation.lives({ tls: BY_ISSUER });
   expect(told()).toContain(`Secret ${ISSUED} exists already`);
   expect(simulation.objects.list("certificates")).toEqual([]);
 });
@@ -93,7 +88,7 @@ test("cert-manager is not sent to overwrite somebody else's Secret", async () =>
 test("without cert-manager the status says so, and the cluster is still looked after", async () => {
   simulation.kube.refuse = ({ kind }) =>
     kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
-  await lives({ tls: BY_ISSUER, replicas: 5 });
+  await simulation.lives({ tls: BY_ISSUER, replicas: 5 });
   expect(told()).toContain("needs cert-manager");
   expect(simulation.cluster().status?.voters).toBe(5);
 });

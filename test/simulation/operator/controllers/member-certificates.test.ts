@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { certificateIn, type SecretData } from "../../../../operator/certificates/secret-data.ts";
+import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
 import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
 import { podTemplate } from "../../../../operator/resources/pod-template.ts";
 import { secretLayoutOf } from "../../../../operator/resources/tls-mode.ts";
@@ -27,23 +26,11 @@ beforeEach(async () => {
       if (layout && !simulation.objects.find("secrets", secret)) bare.add(name);
     }
   });
-  await lives({ tls: { mode: "Required" } });
+  await simulation.lives({ tls: { mode: "Required" } });
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object = {}): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
-function after(days: number): Promise<void> {
-  simulation.clock.nowMs += days * DAY_MS;
-  simulation.passTime(0);
-  return lives();
-}
-
-const dataOf = (name: string) => simulation.objects.get("secrets", name)["data"] as SecretData;
-const own = (ordinal: number) => dataOf(`x-kvorum-member-${String(ordinal)}`);
+const own = (ordinal: number) => simulation.dataOf(`x-kvorum-member-${String(ordinal)}`);
 const fitting = (host: string) => [0, 1, 2].filter((ordinal) => certificateIn(own(ordinal))?.checkHost(host));
 const layouts = () => simulation.objects.list("pods").map((pod) => secretLayoutOf(pod as never));
 const secrets = () =>
@@ -61,12 +48,12 @@ function refuse(secret: string | undefined): void {
 
 /** Pauses the cluster, and makes it what a release has left whose members shared one certificate. */
 async function asOfBefore(): Promise<void> {
-  await lives({ paused: true });
+  await simulation.lives({ paused: true });
   const { objects, clock } = simulation;
   const cluster = simulation.cluster();
   const wanted = must(clusterCertificates(cluster).find(({ purpose }) => purpose === "Members"));
   const data = await issueSecret(wanted, {
-    authority: dataOf("x-kvorum-authority"),
+    authority: simulation.dataOf("x-kvorum-authority"),
     former: undefined,
     nowMs: clock.unixMs(),
   });
@@ -78,7 +65,7 @@ async function asOfBefore(): Promise<void> {
     objects.patch("pods", `x-${ordinal}`, template);
     objects.delete("secrets", `x-kvorum-member-${ordinal}`);
   }
-  await lives();
+  await simulation.lives();
   expect([secrets(), layouts()]).toEqual(["members", ["Shared", "Shared", "Shared"]]);
 }
 
@@ -90,38 +77,38 @@ test("each member has a key of its own, and a certificate for itself and the Ser
 
 test("a certificate comes before its pod and goes after it, no other pod restarts, and whoever comes next has another key", async () => {
   const { everPods } = simulation.nature;
-  await lives({ replicas: 5 });
+  await simulation.lives({ replicas: 5 });
   expect(secrets()).toBe(`${THREE},member-3,member-4`);
   const key = own(3)["tls.key"];
-  await lives({ replicas: 3 });
+  await simulation.lives({ replicas: 3 });
   expect([secrets(), simulation.nature.everPods]).toEqual([THREE, everPods + 2]);
-  await lives({ replicas: 4 });
+  await simulation.lives({ replicas: 4 });
   expect(own(3)["tls.key"]).not.toBe(key);
   expect([...bare]).toEqual([]);
 });
 
 test("members that sleep keep theirs", async () => {
   const before = own(2);
-  await lives({ replicas: 0 });
+  await simulation.lives({ replicas: 0 });
   expect(own(2)).toEqual(before);
-  await lives({ replicas: 1 });
+  await simulation.lives({ replicas: 1 });
   expect([secrets(), [...bare]]).toEqual(["member-0", []]);
 });
 
 test("no pod is made whose certificate is refused, and the status says why", async () => {
   refuse("x-kvorum-member-4");
-  await lives({ replicas: 5 });
+  await simulation.lives({ replicas: 5 });
   expect([layouts().length, [...bare]]).toEqual([4, []]);
   expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain("a quota");
   refuse(undefined);
-  await after(1);
+  await simulation.after(1);
   expect(simulation.cluster().status?.readyReplicas).toBe(5);
 });
 
 test("a new member answers to a name that the others still have", async () => {
-  await lives({ tls: { names: ["former.example"] } });
-  await lives({ tls: { names: null } });
-  await lives({ replicas: 4 });
+  await simulation.lives({ tls: { names: ["former.example"] } });
+  await simulation.lives({ tls: { names: null } });
+  await simulation.lives({ replicas: 4 });
   const certificate = must(certificateIn(own(3)));
   expect([certificate.checkHost("former.example"), certificate.checkHost("x-0.x-peers.ns.svc")]).toEqual([
     "former.example",
@@ -132,37 +119,37 @@ test("a new member answers to a name that the others still have", async () => {
 test("a new authority waits for the Secret of every member", async () => {
   refuse("x-kvorum-member-2");
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await after(1);
+  await simulation.after(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Announcing");
   refuse(undefined);
-  await after(1);
+  await simulation.after(1);
   expect(simulation.cluster().status?.tls?.authorityChange).toBe("Introducing");
 });
 
 test("members that share a certificate get their own by one rollout, and the shared one goes last", async () => {
   await asOfBefore();
   const { everPods } = simulation.nature;
-  await lives({ paused: false });
+  await simulation.lives({ paused: false });
   expect([secrets(), layouts()]).toEqual([THREE, ["PerMember", "PerMember", "PerMember"]]);
   expect([simulation.nature.everPods, [...bare]]).toEqual([everPods + 3, []]);
 });
 
 test("they go on sharing it while one cannot have its own, and it is renewed meanwhile", async () => {
   await asOfBefore();
-  const before = dataOf("x-kvorum-members")["tls.crt"];
+  const before = simulation.dataOf("x-kvorum-members")["tls.crt"];
   refuse("x-kvorum-member-1");
-  await lives({ paused: false });
-  await after(250);
+  await simulation.lives({ paused: false });
+  await simulation.after(250);
   expect(layouts()).toEqual(["Shared", "Shared", "Shared"]);
-  expect(dataOf("x-kvorum-members")["tls.crt"]).not.toBe(before);
+  expect(simulation.dataOf("x-kvorum-members")["tls.crt"]).not.toBe(before);
 });
 
 test("and while the only authority that can sign is one that running applications do not know", async () => {
   await asOfBefore();
   simulation.objects.delete("secrets", "x-kvorum-authority");
-  await lives({ paused: false });
-  await after(89);
+  await simulation.lives({ paused: false });
+  await simulation.after(89);
   expect(secrets()).toBe("members");
-  await after(2);
+  await simulation.after(2);
   expect([secrets(), [...bare]]).toEqual([THREE, []]);
 });

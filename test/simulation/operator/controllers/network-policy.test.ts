@@ -13,11 +13,6 @@ afterEach(() => simulation.stop());
 
 const hasPolicy = (): boolean => simulation.objects.find("networkPolicies", "x-kvorum") !== undefined;
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 /** What is left after an older release has written the status, or before there was such a thing. */
 function forget(): void {
   simulation.objects.setStatus("clusters", "x", { restricted: null });
@@ -26,26 +21,26 @@ function forget(): void {
 test("a new cluster has a policy, which comes back if somebody deletes it", async () => {
   expect(hasPolicy()).toBe(true);
   simulation.objects.delete("networkPolicies", "x-kvorum");
-  await lives({});
+  await simulation.lives({});
   expect(hasPolicy()).toBe(true);
 });
 
 test("a policy outlives an operator of an older release, which knows nothing of it", async () => {
   forget();
-  await lives({});
+  await simulation.lives({});
   expect(hasPolicy()).toBe(true);
   expect(simulation.cluster().status?.restricted).toBe(true);
 });
 
 test("an older cluster gets one when clients are named, and keeps it when they no longer are", async () => {
-  await lives({ access: { networkPolicy: "None" } });
+  await simulation.lives({ access: { networkPolicy: "None" } });
   expect(hasPolicy()).toBe(false);
   forget();
-  await lives({ access: null });
+  await simulation.lives({ access: null });
   expect(hasPolicy()).toBe(false);
-  await lives({ access: { clients: [{ podSelector: {} }] } });
+  await simulation.lives({ access: { clients: [{ podSelector: {} }] } });
   expect(hasPolicy()).toBe(true);
-  await lives({ access: null });
+  await simulation.lives({ access: null });
   expect(hasPolicy()).toBe(true);
 });
 
@@ -56,10 +51,10 @@ test("metrics that an older release has opened to everybody stay so until the mo
   expect(opens(2381)).toBe(false);
   const ingress = [{ ports: [{ port: 2381, protocol: "TCP" }] }];
   simulation.objects.patch("networkPolicies", "x-kvorum", { spec: { ingress } });
-  await lives({});
+  await simulation.lives({});
   expect([opens(2381), opens(2382)]).toEqual([true, true]);
-  await lives({ access: { metrics: [{ podSelector: {} }] } });
+  await simulation.lives({ access: { metrics: [{ podSelector: {} }] } });
   expect(opens(2381)).toBe(false);
-  await lives({ access: null });
+  await simulation.lives({ access: null });
   expect(opens(2381)).toBe(false);
 });

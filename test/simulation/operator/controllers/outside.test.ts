@@ -11,29 +11,24 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 const names = (): string =>
   certificateIn(simulation.objects.get("secrets", "x-kvorum-member-2")["data"] as never)?.subjectAltName ?? "";
 const external = (): string | undefined => simulation.cluster().status?.endpoints?.external;
 const podUids = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
 
 test("the members' certificate names their load balancer as soon as there is one, and no pod restarts for it", async () => {
-  await lives({ tls: { mode: "Required" }, service: { type: "LoadBalancer" } });
+  await simulation.lives({ tls: { mode: "Required" }, service: { type: "LoadBalancer" } });
   const before = podUids();
   expect(external()).toBeUndefined();
   simulation.objects.setStatus("services", "x-client", { loadBalancer: { ingress: [{ hostname: "lb.example.com" }] } });
-  await lives({});
+  await simulation.lives({});
   expect(external()).toBe("https://lb.example.com:2379");
   expect(names()).toContain("DNS:lb.example.com");
   expect(podUids()).toEqual(before);
 });
 
 test("what a cloud writes into the Service stays, and what somebody takes out of it comes back", async () => {
-  await lives({ service: { type: "NodePort", annotations: { team: "a" } } });
+  await simulation.lives({ service: { type: "NodePort", annotations: { team: "a" } } });
   const [port] = (simulation.objects.get("services", "x-client")["spec"] as { ports: readonly object[] }).ports;
   simulation.objects.patch("services", "x-client", {
     metadata: { annotations: { team: null, "cloud.example.com/id": "7" } },
@@ -41,7 +36,7 @@ test("what a cloud writes into the Service stays, and what somebody takes out of
   });
   for (const { metadata } of simulation.objects.list("pods"))
     simulation.objects.setStatus("pods", metadata.name, { hostIP: "192.0.2.1" });
-  await lives({});
+  await simulation.lives({});
   const { metadata, spec } = simulation.objects.get("services", "x-client");
   expect(metadata["annotations"]).toEqual({ team: "a", "cloud.example.com/id": "7" });
   expect(spec).toMatchObject({ type: "NodePort" });

@@ -1,6 +1,8 @@
 import { vi } from "vitest";
+import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
 import { hearFailpoints } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
+import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
@@ -107,6 +109,24 @@ export class Simulation {
 
   cluster(name = "x"): EtcdCluster {
     return this.objects.get("clusters", name) as unknown as EtcdCluster;
+  }
+
+  /** What a Secret holds. */
+  dataOf(name: string): SecretData {
+    return this.objects.get("secrets", name)["data"] as SecretData;
+  }
+
+  /** Changes the spec of the cluster x, and lets all happen that follows. */
+  async lives(spec: object = {}): Promise<void> {
+    this.objects.patch("clusters", "x", { spec });
+    await this.untilAtRest("that is all", () => true);
+  }
+
+  /** Sets the clock, without running the timers of all those days, and lets all happen that follows. */
+  after(days: number): Promise<void> {
+    this.clock.nowMs += days * DAY_MS;
+    this.passTime(0);
+    return this.lives();
   }
 
   /** Lets nature and operator take turns until something is so, and nothing moves any more. */

@@ -19,18 +19,13 @@ beforeEach(async () => {
 });
 afterEach(() => simulation.stop());
 
-async function lives(spec: object): Promise<void> {
-  simulation.objects.patch("clusters", "x", { spec });
-  await simulation.untilAtRest("that is all", () => true);
-}
-
 const progressing = () => findCondition(simulation.cluster().status?.conditions, "Progressing");
 
 test("a cluster whose spec says nothing has TLS from its first pod on, and keeps it", async () => {
   await healthyCluster(simulation, { ...SPEC, replicas: 1 });
-  await lives({ replicas: 0 });
+  await simulation.lives({ replicas: 0 });
   simulation.objects.delete("statefulSets", "x");
-  await lives({ replicas: 1 });
+  await simulation.lives({ replicas: 1 });
   expect([...seen]).toEqual(["Required"]);
   expect(simulation.cluster().status?.endpoints?.client).toBe("https://x-client.ns.svc:2379");
   expect(simulation.objects.find("secrets", "x-connection")).toBeDefined();
@@ -41,11 +36,11 @@ test("a cluster that an earlier release made stays without TLS, whatever becomes
   const pods = (): readonly string[] => simulation.objects.list("pods").map(({ metadata }) => metadata.uid);
   const before = pods();
   simulation.objects.setStatus("clusters", "x", { tls: null });
-  await lives({ tls: null });
+  await simulation.lives({ tls: null });
   expect(pods()).toEqual(before);
   simulation.objects.setStatus("clusters", "x", { tls: null });
   simulation.objects.delete("statefulSets", "x");
-  await lives({ replicas: 1 });
+  await simulation.lives({ replicas: 1 });
   expect([...seen]).toEqual(["Disabled"]);
   expect(simulation.cluster().status?.tls).toEqual({ mode: "Disabled" });
 });
@@ -90,14 +85,14 @@ test("a new cluster of a name has TLS alone from its first pod on, whatever is l
 test("authentication needs no word about TLS in a new cluster, and says what is missing in one without TLS", async () => {
   const isOn = (): boolean => [...simulation.members.rafts.values()].some((raft) => raft.isAuthEnabled);
   await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...PLAIN });
-  await lives({ tls: null, auth: { enabled: true } });
+  await simulation.lives({ tls: null, auth: { enabled: true } });
   expect([isOn(), progressing()?.reason]).toEqual([false, "TlsNeeded"]);
   expect(progressing()?.message).toContain("write spec.tls.mode: Required");
   // Each question is an entry in the members' log.
   const before = simulation.members.calls.length;
-  await lives({});
+  await simulation.lives({});
   const questions = simulation.members.calls.slice(before).filter((name) => name === "authStatus");
   expect(questions.length).toBeLessThanOrEqual(1);
-  await lives({ tls: { mode: "Required" } });
+  await simulation.lives({ tls: { mode: "Required" } });
   expect([isOn(), progressing()?.reason]).toEqual([true, "AsWanted"]);
 });
