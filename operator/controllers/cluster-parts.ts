@@ -19,6 +19,7 @@ import type { WantedPart } from "../resources/wanted-objects.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { applyCertificate, certificateState, removeCertificate } from "./certificate-parts.ts";
+import { ownSecret } from "./certificate-secret.ts";
 import { findOwn } from "./find-own.ts";
 import { ownObject } from "./own-object.ts";
 
@@ -29,15 +30,23 @@ export function observedPart(world: ControllerWorld, cluster: EtcdCluster, part:
 
 function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {
   if (part.kind === "PersistentVolumeClaim") return part.growth ? "Different" : "AsWanted";
-  if (part.kind === "Secret") return part.certificate ? certificateState(world, cluster, part.certificate) : "Unwanted";
+  if (part.kind === "Secret")
+    return part.certificate
+      ? certificateState(world, cluster, part.certificate)
+      : unwantedState(ownSecret(world, cluster, part.name));
   const { kind, informer } = storeOf(world, part);
   const live = ownObject(cluster, informer.get(keyText(placeOf(cluster, part))));
-  if (!part.object) return live ? "Unwanted" : "AsWanted";
+  if (!part.object) return unwantedState(live);
   if (!live) return "Missing";
   // It has to go before there can be another one.
   if (live.metadata.deletionTimestamp !== undefined || world.applier.isApplied(kind, part.object, live))
     return "AsWanted";
   return covers(live, part.object) ? "Unconfirmed" : "Different";
+}
+
+/** One that is deleted already waits for somebody's finalizer: to delete it again would take the turn of every other step. */
+function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
+  return live && live.metadata.deletionTimestamp === undefined ? "Unwanted" : "AsWanted";
 }
 
 /** Makes an object be what it should be. One that does not belong to the cluster is never written. */
