@@ -28,6 +28,8 @@ export interface IssueOptions {
   readonly former: SecretData | undefined;
   /** Of the cluster's other Secrets: whom they trust may have signed what is in use. */
   readonly others?: readonly SecretData[];
+  /** Of Secrets that nobody uses any more: they only tell of authorities. */
+  readonly inherited?: readonly SecretData[];
   readonly nowMs: number;
 }
 
@@ -87,10 +89,10 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
 /** The certificates for `ca.crt`. `kept`: the Secret itself, if its certificate stays. */
 function trustedBeside(
   kept: SecretData | undefined,
-  { authority, former, others = [], nowMs }: IssueOptions,
+  { authority, former, others = [], inherited = [], nowMs }: IssueOptions,
 ): readonly string[] {
   const office = officeIn(authority);
-  const known = [former, ...others].flatMap((data) => trustedIn(data).map(authorityOf));
+  const known = [former, ...others, ...inherited].flatMap((data) => trustedIn(data).map(authorityOf));
   const shown = [kept, ...others].flatMap((data) => leafIn(data) ?? []);
   return (office ? toTrust(office, known, shown, nowMs) : trustedIn(former).map(authorityOf)).map(({ id }) => id);
 }

@@ -4,8 +4,8 @@ import { keyText } from "../kube/object-key.ts";
 import { peerNames, type WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { LABELS } from "../types/names.ts";
-import { leafData } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { leafData } from "./leaf-data.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;

@@ -7,10 +7,11 @@ import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { peerHostSuffix } from "../types/names.ts";
 import { isBrought } from "./brought-certificate.ts";
-import { certificateData, memberData, ownSecret } from "./certificate-secret.ts";
+import { certificateData, ownSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { endsSoon } from "../certificates/given-authority.ts";
 import { hasGivenAuthority, isGivenAuthority } from "./given-authority.ts";
+import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import { writeCertificate } from "./write-certificate.ts";
 
@@ -47,7 +48,7 @@ export function applyCertificate(
 
 /** What another member answers to beside its own names: a node that has no member any more still leads to each of them. */
 function commonHosts(world: ControllerWorld, cluster: EtcdCluster): readonly string[] {
-  const other = certificateIn(memberData(world, cluster)[0]);
+  const other = certificateIn(memberData(world, cluster)[0] ?? inheritedData(world, cluster)[0]);
   return other ? namesIn(other).filter((host) => !host.includes(`.${peerHostSuffix(cluster.metadata)}`)) : [];
 }
 

@@ -33,13 +33,6 @@ export function storedMemberSecrets(world: Caches, cluster: EtcdCluster): readon
   return names.flatMap((each) => ownSecret(world, cluster, each) ?? []);
 }
 
-/** Their data. */
-export function memberData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
-  return storedMemberSecrets(world, cluster)
-    .map(({ data }) => data)
-    .filter((each) => each !== undefined);
-}
-
 /** Data of the Secret for that purpose. */
 export function certificateData(
   world: Caches,
@@ -47,12 +40,4 @@ export function certificateData(
   purpose: CertificatePurpose,
 ): SecretData | undefined {
   return certificateSecret(world, cluster, purpose)?.data;
-}
-
-/** Data of the cluster's own Secrets beside the authority's. */
-export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
-  const clients = (["Operator", "Backup", "Connection"] as const)
-    .map((purpose) => certificateData(world, cluster, purpose))
-    .filter((each) => each !== undefined);
-  return [...memberData(world, cluster), ...clients];
 }

@@ -2,8 +2,9 @@ import { leafIn } from "../certificates/leaf-in.ts";
 import { officeIn } from "../certificates/succession.ts";
 import { authorityChange, endsAnnouncement, type AuthorityChange } from "../plan/authority-change.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { certificateData, leafData } from "./certificate-secret.ts";
+import { certificateData } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { leafData } from "./leaf-data.ts";
 
 /** How far a change of the cluster's authority is, and whether the end of its announcement has to be written down. */
 export function observeAuthority(

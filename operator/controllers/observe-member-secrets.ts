@@ -57,6 +57,11 @@ export function observeMemberSecrets(
   };
 }
 
+/** Names of the Secrets that members need, be they there or not. */
+export function neededSecretNames(world: Caches, cluster: EtcdCluster, objects: ClusterObjects): readonly string[] {
+  return namesOf(cluster, memberSecrets(layoutState(world, cluster, objects)));
+}
+
 function namesOf({ metadata: { name } }: EtcdCluster, { hasShared, ordinals }: MemberSecrets): readonly string[] {
   const shared = hasShared ? [certificateSecretName(name, "Members")] : [];
   return [...shared, ...ordinals.map((ordinal) => memberSecretName(name, ordinal))];
@@ -80,6 +85,7 @@ function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, c
 function canSign(world: Caches, cluster: EtcdCluster): boolean {
   if (cluster.spec.tls?.secrets) return false;
   const shared = leafIn(certificateData(world, cluster, "Members"));
+  if (!shared) return true;
   const office = officeIn(certificateData(world, cluster, "Authority"));
-  return !shared || (office !== undefined && signsUnnoticed(office, shared, world.clock.unixMs()));
+  return office !== undefined && signsUnnoticed(office, shared, world.clock.unixMs());
 }

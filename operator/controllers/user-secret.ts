@@ -6,8 +6,9 @@ import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import { userCertificate } from "../resources/user-certificate.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
-import { certificateData, certificateSecret, memberData, type StoredSecret } from "./certificate-secret.ts";
+import { certificateData, certificateSecret, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { memberData } from "./leaf-data.ts";
 import { ownObject } from "./own-object.ts";
 import { writeCertificate } from "./write-certificate.ts";
 

@@ -9,10 +9,11 @@ import { metaOf, ownerReference } from "../resources/written-meta.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
 import { takenCertificate } from "./brought-certificate.ts";
-import { certificateData, leafData, type StoredSecret } from "./certificate-secret.ts";
+import { certificateData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { findOwn } from "./find-own.ts";
 import { hasGivenAuthority, takenAuthority } from "./given-authority.ts";
+import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import { StepError } from "./step-error.ts";
 
@@ -66,7 +67,7 @@ async function authorityData(
   const made = hasGivenAuthority(cluster, wanted)
     ? await takenAuthority(world, cluster, wanted)
     : await issuedData(world, cluster, wanted, former);
-  const isFirst = !former && leafData(world, cluster).length === 0;
+  const isFirst = !former && [...leafData(world, cluster), ...inheritedData(world, cluster)].length === 0;
   return isFirst ? made : asSuccessor(made, former, world.clock.unixMs());
 }
 
@@ -81,8 +82,8 @@ async function issuedData(
   // What makes certificates takes 25 MB.
   const { issueSecret } = await import("../certificates/issue-secret.ts");
   const nowMs = world.clock.unixMs();
-  const others = leafData(world, cluster);
-  const data = await issueSecret(wanted, { authority, former, others, nowMs });
+  const [others, inherited] = [leafData(world, cluster), inheritedData(world, cluster)];
+  const data = await issueSecret(wanted, { authority, former, others, inherited, nowMs });
   const flaw = judgeCertificate(data, wanted, { authority, nowMs })?.flaw;
   // Written again and again it would be of no more use.
   if (flaw !== undefined) throw new StepError(`no good certificate can be made for Secret ${wanted.secret}: ${flaw}`);
