@@ -1,6 +1,8 @@
 import { CONDITIONS } from "./condition.ts";
+import { MAX_REPLICAS } from "./etcd-cluster-spec.ts";
 import { AGE, conditionColumn, type KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
+import { clusterSecretNames } from "./names.ts";
 import type { CustomResource } from "./object-meta.ts";
 import { referenceTo } from "./reference.ts";
 import type { FromSchema, InputOf, Schema } from "./schema.ts";
@@ -163,7 +165,8 @@ export const ETCD_USER: KindDefinition = {
     "x-kubernetes-validations": [
       nameRule("EtcdUser", 63, "its user is named after it"),
       {
-        rule: "!self.metadata.name.matches('-(connection|kvorum-(authority|members|operator))$')",
+        // Only new ones have no status. One that is stored has to be able to lose its finalizer.
+        rule: `has(self.status) || !self.metadata.name.matches('(${clusterSecretNames("", MAX_REPLICAS).join("|")})$')`,
         message:
           "its Secret would have the name of one that an EtcdCluster has: write another name, and spec.name for the user",
       },

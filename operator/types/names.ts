@@ -83,8 +83,10 @@ export function memberObjectName(cluster: string): string {
   return `${cluster}-kvorum`;
 }
 
+const CERTIFICATE_PURPOSES = ["Authority", "Members", "Operator", "Backup", "Connection"] as const;
+
 /** What a certificate of a cluster is for: its authority, members, the operator, the Jobs of backups, or applications. */
-export type CertificatePurpose = "Authority" | "Members" | "Operator" | "Backup" | "Connection";
+export type CertificatePurpose = (typeof CERTIFICATE_PURPOSES)[number];
 
 /** Name of the Secret with such a certificate. */
 export function certificateSecretName(cluster: string, purpose: CertificatePurpose): string {
@@ -99,6 +101,15 @@ export function memberSecretName(cluster: string, ordinal: number): string {
 /** Name of the Certificate that asks cert-manager for a cluster's authority, and of the Secret that it fills. */
 export function issuedAuthorityName(cluster: string): string {
   return `${memberObjectName(cluster)}-issued`;
+}
+
+/** Names of all Secrets that a cluster of so many members may have. */
+export function clusterSecretNames(cluster: string, size: number): readonly string[] {
+  return [
+    ...CERTIFICATE_PURPOSES.map((purpose) => certificateSecretName(cluster, purpose)),
+    issuedAuthorityName(cluster),
+    ...Array.from({ length: size }, (_, ordinal) => memberSecretName(cluster, ordinal)),
+  ];
 }
 
 /** Name of the headless Service: every pod, ready or not, under a name of its own. */

@@ -350,6 +350,7 @@ const USERS: readonly InvalidRow[] = [
   row("authentication without TLS", cluster({ auth: { enabled: true }, tls: { mode: "Disabled" } }), AUTH),
   row("authentication with plain clients", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH),
   row("a user of the name root", user({}, "root"), ROOT),
+  row("a user named like a member's Secret", user({}, "db-kvorum-member-3"), "its Secret would have the name of one"),
   row("the user root", user({ name: "root" }), ROOT),
   row("a user who is a member", user({ name: "member of x" }), "by that name members know each other"),
   row("a user with a comma in its name", user({ name: "a,b" }), "name must be letters, digits, spaces and"),

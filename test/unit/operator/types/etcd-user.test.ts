@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { clusterCertificates } from "../../../../operator/resources/cluster-certificates.ts";
+import { ORDINALS } from "../../../../operator/resources/member-secrets.ts";
+import { ETCD_USER } from "../../../../operator/types/etcd-user.ts";
+import { issuedAuthorityName } from "../../../../operator/types/names.ts";
+import { must } from "../../../../server/base/assert.ts";
+import { etcdCluster } from "../../../support/operator-objects.ts";
+
+const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
+const reserved = new RegExp(must(/matches\('(.*)'\)/.exec(rule)?.[1]));
+
+test("no EtcdUser can take the name of a Secret that a cluster may have", () => {
+  const certificates = clusterCertificates(etcdCluster(), [], { hasShared: true, ordinals: ORDINALS });
+  const names = [...certificates.map(({ secret }) => secret), issuedAuthorityName("x")];
+  expect(names.filter((name) => !reserved.test(name))).toEqual([]);
+});
+
+test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])("%s is free", (name) => {
+  expect(name).not.toMatch(reserved);
+});
