@@ -11,7 +11,7 @@ import type { TlsMode } from "../types/tls-schema.ts";
 import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
-import { LABELS, memberObjectName, PORTS } from "../types/names.ts";
+import { ANNOTATIONS, LABELS, memberObjectName, PORTS } from "../types/names.ts";
 import { certificateData } from "./certificate-secret.ts";
 import type { ClusterObjects, StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
@@ -82,6 +82,7 @@ function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): b
     cluster,
     informers.networkPolicies.get(keyText({ name: memberObjectName(name), namespace })),
   );
+  if (policy?.metadata.annotations?.[ANNOTATIONS.metricsClosed] !== undefined) return false;
   // The client library's types have `_from` for it.
   const rules = policy?.spec?.ingress ?? [];
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);

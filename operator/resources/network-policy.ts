@@ -1,6 +1,6 @@
 import type { AccessPeer } from "../types/access-schema.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { LABELS, memberObjectName, memberSelector, PORTS } from "../types/names.ts";
+import { ANNOTATIONS, LABELS, memberObjectName, memberSelector, PORTS } from "../types/names.ts";
 import type { NetworkPolicy, PolicyPort } from "./kubernetes-objects.ts";
 import { metaOf } from "./written-meta.ts";
 
@@ -26,9 +26,9 @@ const MONITORING: readonly AccessPeer[] = [
   { namespaceSelector: { matchLabels: { [LABELS.monitoring]: "true" } } },
 ];
 
-function metricsRules({ access }: EtcdCluster["spec"], areMetricsOpen: boolean): NetworkPolicy["spec"]["ingress"] {
+function metricsRules({ access }: EtcdCluster["spec"], staysOpen: boolean): NetworkPolicy["spec"]["ingress"] {
   const ports = [tcp(PORTS.metrics)];
-  return !access?.metrics && areMetricsOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING, ports);
+  return staysOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING, ports);
 }
 
 /** A rule without anybody in it would let everybody in. */
@@ -59,10 +59,14 @@ export function networkPolicy(
   const members = { podSelector: { matchLabels: memberSelector(metadata.name) } };
   const operator = { namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: operatorNamespace } } };
   const jobs = { podSelector: { matchExpressions: [{ key: LABELS.backup, operator: "Exists" }] } } as const;
+  const staysOpen = areMetricsOpen && !spec.access?.metrics;
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
-    metadata: metaOf(cluster, memberObjectName(metadata.name)),
+    metadata: {
+      ...metaOf(cluster, memberObjectName(metadata.name)),
+      ...(!staysOpen && { annotations: { [ANNOTATIONS.metricsClosed]: "true" } }),
+    },
     spec: {
       podSelector: { matchLabels: memberSelector(metadata.name) },
       policyTypes: ["Ingress"],
@@ -70,7 +74,7 @@ export function networkPolicy(
         { from: [members], ports: [tcp(PORTS.peer)] },
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
         ...clientRules(spec),
-        ...metricsRules(spec, areMetricsOpen),
+        ...metricsRules(spec, staysOpen),
         { ports: [tcp(PORTS.health)] },
       ],
     },

@@ -47,6 +47,8 @@ export const ANNOTATIONS = {
   templateSource: "kvorum.io/template-source",
   /** On a StatefulSet: whether the spec or another operator changed its template last. */
   rolloutCause: "kvorum.io/rollout-cause",
+  /** On a NetworkPolicy: it was written with metrics closed to strangers, so a rule that opens them is not an earlier release's. */
+  metricsClosed: "kvorum.io/metrics-closed",
   /** On an EtcdCluster: UID of the EtcdRestore that made it, so that the restore knows its own work again. */
   restoreUid: "kvorum.io/restore-uid",
   /** On the first member's claim: UID of the EtcdCluster for which a restore has filled its volume. */

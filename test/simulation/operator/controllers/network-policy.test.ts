@@ -3,6 +3,9 @@ import { isLetIn } from "../../../support/network-policy.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
 
+const STRANGER = { namespace: "other", labels: {} };
+const OPEN_METRICS = { ingress: [{ ports: [{ port: 2381, protocol: "TCP" }] }] };
+
 let simulation: Simulation;
 
 beforeEach(async () => {
@@ -12,6 +15,7 @@ beforeEach(async () => {
 afterEach(() => simulation.stop());
 
 const hasPolicy = (): boolean => simulation.objects.find("networkPolicies", "x-kvorum") !== undefined;
+const opens = (port: number) => isLetIn(simulation.objects.get("networkPolicies", "x-kvorum") as never, STRANGER, port);
 
 /** What is left after an older release has written the status, or before there was such a thing. */
 function forget(): void {
@@ -44,13 +48,15 @@ test("an older cluster gets one when clients are named, and keeps it when they n
   expect(hasPolicy()).toBe(true);
 });
 
-test("metrics that an older release has opened to everybody stay so until the monitoring is named", async () => {
-  const stranger = { namespace: "other", labels: {} };
-  const opens = (port: number) =>
-    isLetIn(simulation.objects.get("networkPolicies", "x-kvorum") as never, stranger, port);
+test("metrics that somebody opens by hand are closed again", async () => {
+  simulation.objects.patch("networkPolicies", "x-kvorum", { spec: OPEN_METRICS });
+  await simulation.lives();
   expect(opens(2381)).toBe(false);
-  const ingress = [{ ports: [{ port: 2381, protocol: "TCP" }] }];
-  simulation.objects.patch("networkPolicies", "x-kvorum", { spec: { ingress } });
+});
+
+test("metrics that an older release has opened to everybody stay so until the monitoring is named", async () => {
+  expect(opens(2381)).toBe(false);
+  simulation.objects.patch("networkPolicies", "x-kvorum", { metadata: { annotations: null }, spec: OPEN_METRICS });
   await simulation.lives({});
   expect([opens(2381), opens(2382)]).toEqual([true, true]);
   await simulation.lives({ access: { metrics: [{ podSelector: {} }] } });
