@@ -151,6 +151,11 @@ export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;
 /** A user of a cluster, with a role and a certificate of its own. */
 export type EtcdUser = CustomResource<"EtcdUser", EtcdUserSpec, EtcdUserStatus>;
 
+/** No pattern: an API server that knows no limit for a name would find a long one too costly. */
+const LIKE_CLUSTER_SECRET = clusterSecretNames("", MAX_REPLICAS)
+  .map((ending) => `self.metadata.name.endsWith('${ending}')`)
+  .join(" || ");
+
 /** The kind as the API server learns it. */
 export const ETCD_USER: KindDefinition = {
   kind: "EtcdUser",
@@ -166,7 +171,7 @@ export const ETCD_USER: KindDefinition = {
       nameRule("EtcdUser", 63, "its user is named after it"),
       {
         // Only new ones have no status. One that is stored has to be able to lose its finalizer.
-        rule: `has(self.status) || !self.metadata.name.matches('(${clusterSecretNames("", MAX_REPLICAS).join("|")})$')`,
+        rule: `has(self.status) || !(${LIKE_CLUSTER_SECRET})`,
         message:
           "its Secret would have the name of one that an EtcdCluster has: write another name, and spec.name for the user",
       },

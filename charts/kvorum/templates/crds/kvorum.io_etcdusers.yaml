@@ -213,7 +213,7 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "the name of an EtcdUser must have at most 63 characters, lower-case letters, digits and '-', and begin with a letter: its user is named after it"
-            - rule: has(self.status) || !self.metadata.name.matches('(-kvorum-authority|-kvorum-members|-kvorum-operator|-kvorum-backup|-connection|-kvorum-issued|-kvorum-member-0|-kvorum-member-1|-kvorum-member-2|-kvorum-member-3|-kvorum-member-4|-kvorum-member-5|-kvorum-member-6)$')
+            - rule: has(self.status) || !(self.metadata.name.endsWith('-kvorum-authority') || self.metadata.name.endsWith('-kvorum-members') || self.metadata.name.endsWith('-kvorum-operator') || self.metadata.name.endsWith('-kvorum-backup') || self.metadata.name.endsWith('-connection') || self.metadata.name.endsWith('-kvorum-issued') || self.metadata.name.endsWith('-kvorum-member-0') || self.metadata.name.endsWith('-kvorum-member-1') || self.metadata.name.endsWith('-kvorum-member-2') || self.metadata.name.endsWith('-kvorum-member-3') || self.metadata.name.endsWith('-kvorum-member-4') || self.metadata.name.endsWith('-kvorum-member-5') || self.metadata.name.endsWith('-kvorum-member-6'))
               message: "its Secret would have the name of one that an EtcdCluster has: write another name, and spec.name for the user"
             - rule: "(has(self.spec.name) ? self.spec.name : self.metadata.name) != 'root'"
               message: "root is the operator's own user, who may do everything: write another spec.name"

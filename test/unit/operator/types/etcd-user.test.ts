@@ -7,14 +7,15 @@ import { must } from "../../../../server/base/assert.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 
 const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
-const reserved = new RegExp(must(/matches\('(.*)'\)/.exec(rule)?.[1]));
+const endings = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));
+const isReserved = (name: string): boolean => endings.some((ending) => name.endsWith(ending));
 
 test("no EtcdUser can take the name of a Secret that a cluster may have", () => {
   const certificates = clusterCertificates(etcdCluster(), [], { hasShared: true, ordinals: ORDINALS });
   const names = [...certificates.map(({ secret }) => secret), issuedAuthorityName("x")];
-  expect(names.filter((name) => !reserved.test(name))).toEqual([]);
+  expect(names.filter((name) => !isReserved(name))).toEqual([]);
 });
 
 test.each(["backup", "db-backup", "db-member-3", "db-kvorum", "db-kvorum-backup-reader"])("%s is free", (name) => {
-  expect(name).not.toMatch(reserved);
+  expect(isReserved(name)).toBe(false);
 });
