@@ -1,7 +1,6 @@
 import type { SecretData } from "../certificates/secret-data.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateData, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
-import { clusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { neededSecretNames } from "./observe-member-secrets.ts";
 
@@ -17,7 +16,7 @@ export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretDa
 
 /** Data of the Secrets that members need. */
 export function memberData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
-  return neededSecretNames(world, cluster, clusterObjects(world.informers, cluster))
+  return neededSecretNames(world, cluster)
     .map((name) => ownSecret(world, cluster, name)?.data)
     .filter((each) => each !== undefined);
 }

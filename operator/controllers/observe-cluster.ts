@@ -11,7 +11,6 @@ import { FINALIZERS, finalBackupName } from "../types/names.ts";
 import { seedSnapshot } from "../types/seed-snapshot.ts";
 import { clusterClients, clusterPeers } from "./cluster-clients.ts";
 import {
-  clusterObjects,
   observedClaim,
   observedPod,
   observedStatefulSet,
@@ -25,7 +24,7 @@ import { lookAtPod, readMembers } from "./look-at-members.ts";
 import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeFilling } from "./observe-filling.ts";
 import { observeTemplate, observeUpgrade } from "./observe-fleet.ts";
-import { observeMemberSecrets } from "./observe-member-secrets.ts";
+import { objectsWithSecrets, type ObjectsWithSecrets } from "./observe-member-secrets.ts";
 import { observeOutside } from "./observe-outside.ts";
 import { observeRecovery } from "./observe-recovery.ts";
 import { observeReplacement } from "./observe-replacement.ts";
@@ -39,7 +38,7 @@ import { wantedParts } from "./wanted-parts.ts";
 /** An observation, and the objects that it was made of. */
 export interface Observed {
   readonly observation: Observation;
-  readonly objects: ClusterObjects;
+  readonly objects: ObjectsWithSecrets;
   /** What the objects beside the pods should be. */
   readonly parts: readonly WantedPart[];
 }
@@ -57,7 +56,7 @@ export async function observeCluster(
   cluster: EtcdCluster,
   { refusals, silences, authentication }: ObserverMemory,
 ): Promise<Observed> {
-  const objects = clusterObjects(world.informers, cluster);
+  const objects = objectsWithSecrets(world, cluster);
   const latched = latchedOf(cluster);
   const clients = clusterClients(world, cluster);
   const ports = { askPeer: clusterPeers(world, cluster), releases: world.releases, members: clients };
@@ -72,8 +71,7 @@ export async function observeCluster(
   const recovery = observeRecovery(world, cluster, objects);
   const change = objects.statefulSet && observeTemplate(world, withAuth(cluster, auth), objects.statefulSet, objects);
   const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
-  const { firstUncertified } = observeMemberSecrets(world, cluster, objects);
-  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, firstUncertified);
+  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
   const nowMs = world.clock.unixMs();
   const pods = observedPods(cluster, objects, looks, silences, nowMs);
   const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);

@@ -6,9 +6,9 @@ import { findCondition, isTrue } from "../types/condition.ts";
 import type { ClusterReason } from "../types/condition-reason.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { quantityValue } from "../types/quantity.ts";
-import { clusterObjects, type ClusterObjects, type StoredStatefulSet } from "./cluster-objects.ts";
+import type { StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
-import { observeMemberSecrets } from "./observe-member-secrets.ts";
+import { objectsWithSecrets, type ObjectsWithSecrets } from "./observe-member-secrets.ts";
 import { nextTls } from "./observe-tls.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "platform" | "clock">;
@@ -26,7 +26,7 @@ export function observeUpgrade(world: Caches, cluster: EtcdCluster): Upgrade {
 }
 
 function fleetCluster(world: Caches, cluster: EtcdCluster): readonly FleetCluster[] {
-  const objects = clusterObjects(world.informers, cluster);
+  const objects = objectsWithSecrets(world, cluster);
   const { statefulSet, pods } = objects;
   if (!statefulSet) return [];
   const { by, last } = observeTemplate(world, cluster, statefulSet, objects);
@@ -53,7 +53,7 @@ export function observeTemplate(
   world: Caches,
   cluster: EtcdCluster,
   set: StoredStatefulSet,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
 ): TemplateChange {
   const { claims } = objects;
   const diskBytes = (): number => {
@@ -63,6 +63,6 @@ export function observeTemplate(
     });
     return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(cluster.spec.storage.size) ?? 0);
   };
-  const { layout } = observeMemberSecrets(world, cluster, objects);
+  const { layout } = objects.secrets;
   return templateChange(cluster, world.platform, set, { diskBytes, tlsMode: nextTls(world, cluster, objects), layout });
 }

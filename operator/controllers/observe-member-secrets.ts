@@ -15,7 +15,7 @@ import { secretLayoutOf } from "../resources/tls-mode.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, ordinalOfPod } from "../types/names.ts";
 import { certificateData, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
-import type { ClusterObjects } from "./cluster-objects.ts";
+import { clusterObjects, type ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
@@ -33,12 +33,19 @@ export interface ObservedMemberSecrets {
   readonly firstUncertified: number | undefined;
 }
 
+/** A cluster's objects, and how it stands with the Secrets that go with them. */
+export interface ObjectsWithSecrets extends ClusterObjects {
+  readonly secrets: ObservedMemberSecrets;
+}
+
+/** Reads both from the caches, at one moment. */
+export function objectsWithSecrets(world: Caches, cluster: EtcdCluster): ObjectsWithSecrets {
+  const objects = clusterObjects(world.informers, cluster);
+  return { ...objects, secrets: observeMemberSecrets(world, cluster, objects) };
+}
+
 /** Looks which Secrets the members have, and which they need. */
-export function observeMemberSecrets(
-  world: Caches,
-  cluster: EtcdCluster,
-  objects: ClusterObjects,
-): ObservedMemberSecrets {
+function observeMemberSecrets(world: Caches, cluster: EtcdCluster, objects: ClusterObjects): ObservedMemberSecrets {
   const state = layoutState(world, cluster, objects);
   const isThere = (name: string): boolean => ownSecret(world, cluster, name) !== undefined;
   const has = (layout: SecretLayout): boolean => namesOf(cluster, secretsOf([layout], state.size)).every(isThere);
@@ -58,7 +65,8 @@ export function observeMemberSecrets(
 }
 
 /** Names of the Secrets that members need, be they there or not. */
-export function neededSecretNames(world: Caches, cluster: EtcdCluster, objects: ClusterObjects): readonly string[] {
+export function neededSecretNames(world: Caches, cluster: EtcdCluster): readonly string[] {
+  const objects = clusterObjects(world.informers, cluster);
   return namesOf(cluster, memberSecrets(layoutState(world, cluster, objects)));
 }
 

@@ -11,7 +11,7 @@ import type { ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { hasGivenAuthority } from "./given-authority.ts";
 import { observeAuthority } from "./observe-authority.ts";
-import { observeMemberSecrets } from "./observe-member-secrets.ts";
+import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
 /** What decides about TLS: the pods say by their commands how they take clients. */
 type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods">;
@@ -37,7 +37,7 @@ export function podModes({ metadata }: EtcdCluster, { pods }: Pick<TlsObjects, "
 export function nextTls(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
 ): TlsMode {
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
@@ -50,7 +50,7 @@ export function nextTls(
   return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
     template,
     pods: modes,
-    hasCertificates: hasOwn && observeMemberSecrets(world, cluster, objects).areThere,
+    hasCertificates: hasOwn && objects.secrets.areThere,
     isAnnounced:
       !hasCertificateFor(cluster, "Connection") || certificateData(world, cluster, "Connection") !== undefined,
   });
@@ -66,7 +66,7 @@ export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
 export function observedTls(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
 ): ObservedTls {
   const pods = podModes(cluster, objects);
   const next = nextTls(world, cluster, objects);
@@ -74,8 +74,7 @@ export function observedTls(
   if (!usesTls(cluster, objects)) return now;
   const authority = certificateData(world, cluster, "Authority");
   const nowMs = world.clock.unixMs();
-  const { needed } = observeMemberSecrets(world, cluster, objects);
-  const judged = clusterCertificates(cluster, [], needed).flatMap((wanted) => {
+  const judged = clusterCertificates(cluster, [], objects.secrets.needed).flatMap((wanted) => {
     const found = judgeCertificate(ownSecret(world, cluster, wanted.secret)?.data, wanted, { authority, nowMs });
     const isOwnerRenewed = hasGivenAuthority(cluster, wanted) || wanted.broughtIn !== undefined;
     return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];

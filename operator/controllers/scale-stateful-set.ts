@@ -3,11 +3,10 @@ import { statefulSetKind } from "../kube/kinds.ts";
 import { wantedRelease } from "../resources/etcd-release.ts";
 import { statefulSet } from "../resources/stateful-set.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import type { ClusterObjects } from "./cluster-objects.ts";
 import { applyPart } from "./cluster-parts.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { objectNames } from "./object-names.ts";
-import { observeMemberSecrets } from "./observe-member-secrets.ts";
+import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 import { nextTls } from "./observe-tls.ts";
 
 /**
@@ -17,19 +16,18 @@ import { nextTls } from "./observe-tls.ts";
 export async function scaleStatefulSet(
   world: ControllerWorld,
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
   replicas: number,
 ): Promise<void> {
   const { statefulSet: live } = objects;
   if (!live) {
     const { account } = objectNames(world, cluster, live);
-    const { layout } = observeMemberSecrets(world, cluster, objects);
     const object = statefulSet(cluster, world.platform, {
       replicas,
       settled: {
         account,
         tlsMode: nextTls(world, cluster, objects),
-        layout,
+        layout: objects.secrets.layout,
         release: wantedRelease(cluster, undefined),
       },
     });

@@ -13,11 +13,11 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import { ANNOTATIONS, LABELS, memberObjectName, PORTS } from "../types/names.ts";
 import { certificateData } from "./certificate-secret.ts";
-import type { ClusterObjects, StoredStatefulSet } from "./cluster-objects.ts";
+import type { StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { memberData } from "./leaf-data.ts";
 import { objectNames } from "./object-names.ts";
-import { observeMemberSecrets } from "./observe-member-secrets.ts";
+import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 import { usesTls } from "./observe-tls.ts";
 import { ownObject } from "./own-object.ts";
 
@@ -37,10 +37,10 @@ export interface WantedBy {
 export function wantedParts(
   world: ControllerWorld,
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
   { change, minAvailable, isRestricted, outside, tlsMode }: WantedBy,
 ): readonly WantedPart[] {
-  const { statefulSet, claims, pods } = objects;
+  const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(world, cluster, statefulSet);
   const budget = world.informers.disruptionBudgets.get(
     keyText({ name: names.budget, namespace: cluster.metadata.namespace }),
@@ -48,7 +48,6 @@ export function wantedParts(
   const trusting = hasCertificateFor(cluster, "Connection")
     ? certificateData(world, cluster, "Connection")
     : memberData(world, cluster)[0];
-  const { needed, spare } = observeMemberSecrets(world, cluster, objects);
   return wantedObjects(cluster, world.platform, {
     statefulSet: statefulSet && change && stateOf(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
@@ -60,7 +59,7 @@ export function wantedParts(
     ),
     isRestricted,
     areMetricsOpen: areMetricsOpen(world, cluster),
-    spareSecrets: spare,
+    spareSecrets: secrets.spare,
     connection: {
       hasTls: tlsMode === "Required",
       authority: tlsMode === "Disabled" ? undefined : secretText(trusting, "ca.crt"),
@@ -70,7 +69,7 @@ export function wantedParts(
           isServed: pods.every(({ pod }) => tlsModeOf(pod) !== "Disabled"),
           hasAuthority: certificateData(world, cluster, "Authority") !== undefined,
           outsideHosts: outside.map(({ host }) => host),
-          members: needed,
+          members: secrets.needed,
         }
       : undefined,
   });
