@@ -15,7 +15,10 @@ import type { KubeObject } from "../kube/kube-object.ts";
 import { type ObjectKey, keyText } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import type { ClusterObject } from "../plan/observation.ts";
+import type { WantedCertificate } from "../resources/cluster-certificates.ts";
+import { podsWithout, type SecretLayout } from "../resources/member-secrets.ts";
 import type { WantedPart } from "../resources/wanted-objects.ts";
+import { wasFounded } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { applyCertificate, certificateState, removeCertificate } from "./certificate-parts.ts";
@@ -24,8 +27,29 @@ import { findOwn } from "./find-own.ts";
 import { ownObject } from "./own-object.ts";
 
 /** Compares a cluster's objects in the caches with what they should be. */
-export function observedPart(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject {
-  return { kind: part.kind, name: part.name, state: stateOf(world, cluster, part) };
+export function observedPart(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  part: WantedPart,
+  layout: SecretLayout,
+): ClusterObject {
+  const certificate = part.kind === "Secret" ? part.certificate : undefined;
+  return {
+    kind: part.kind,
+    name: part.name,
+    state: stateOf(world, cluster, part),
+    ...(certificate && { podsWithout: podsWithoutCertificate(cluster, certificate, layout) }),
+  };
+}
+
+/** A new cluster waits for those of its Jobs and applications, too; one that has data is worse off without its pods. */
+function podsWithoutCertificate(
+  cluster: EtcdCluster,
+  { purpose, ordinal }: WantedCertificate,
+  layout: SecretLayout,
+): number {
+  if (purpose === "Members") return podsWithout(layout, ordinal);
+  return (purpose === "Backup" || purpose === "Connection") && wasFounded(cluster) ? Infinity : 0;
 }
 
 function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {

@@ -85,7 +85,7 @@ export async function observeCluster(
     outside,
     tlsMode: tls.mode,
   });
-  const partStates = parts.map((part) => observedPart(world, cluster, part));
+  const partStates = parts.map((part) => observedPart(world, cluster, part, objects.secrets.layout));
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
   const observation: Observation = {
     nowMs,

@@ -2,6 +2,7 @@ import { leafIn } from "../certificates/leaf-in.ts";
 import { officeIn } from "../certificates/succession.ts";
 import { signsUnnoticed } from "../plan/authority-change.ts";
 import {
+  interimLayout,
   memberSecrets,
   ORDINALS,
   secretsOf,
@@ -14,7 +15,7 @@ import { isOfCluster } from "../resources/pod-template.ts";
 import { secretLayoutOf } from "../resources/tls-mode.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateSecretName, memberSecretName, ordinalOfPod } from "../types/names.ts";
-import { certificateData, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
+import { certificateData, certificateSecret, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
 import { clusterObjects, type ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 
@@ -25,6 +26,8 @@ export interface ObservedMemberSecrets {
   readonly needed: MemberSecrets;
   /** Names of those that are there beside them. */
   readonly spare: readonly string[];
+  /** The ordinals whose pods read a Secret of their own already. */
+  readonly mounted: readonly number[];
   /** What the next pods mount. */
   readonly layout: SecretLayout;
   /** Whether all of that is there. */
@@ -50,14 +53,16 @@ function observeMemberSecrets(world: Caches, cluster: EtcdCluster, objects: Clus
   const isThere = (name: string): boolean => ownSecret(world, cluster, name) !== undefined;
   const has = (layout: SecretLayout): boolean => namesOf(cluster, secretsOf([layout], state.size)).every(isThere);
   const [wanted, needed] = [wantedLayout(state), memberSecrets(state)];
-  const layout = has(wanted) ? wanted : (state.template ?? wanted);
+  const layout = has(wanted) ? wanted : (interimLayout(state) ?? wanted);
   const names = namesOf(cluster, needed);
   const stored = storedMemberSecrets(world, cluster).map(({ metadata }) => metadata.name);
-  const beyond = state.template === "PerMember" ? ORDINALS.slice(objects.statefulSet?.spec?.replicas) : [];
+  const replicas = objects.statefulSet?.spec?.replicas ?? 0;
+  const beyond = state.template === "PerMember" ? ORDINALS.slice(replicas) : [];
   return {
     needed,
     // The shared one stays until each member has its own: nothing else says whom members trust.
     spare: has(wanted) ? stored.filter((name) => !names.includes(name)) : [],
+    mounted: state.template === "PerMember" ? ORDINALS.slice(0, replicas) : [],
     layout,
     areThere: has(layout),
     firstUncertified: beyond.find((ordinal) => !isThere(memberSecretName(cluster.metadata.name, ordinal))),
@@ -82,9 +87,11 @@ function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, c
     ...[...pods, ...claims].map(({ ordinal }) => ordinal),
     ...(status?.members ?? []).flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
+  const shared = certificateSecret(world, cluster, "Members");
   return {
     template: secretLayoutOf(statefulSet?.spec?.template),
     pods: pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? (secretLayoutOf(pod) ?? []) : [])),
+    canFallBack: !statefulSet && shared !== undefined && shared.metadata.deletionTimestamp === undefined,
     canSign: canSign(world, cluster),
     size: Math.max(1, spec.replicas, statefulSet?.spec?.replicas ?? 0, ...ordinals.map((ordinal) => ordinal + 1)),
   };

@@ -70,6 +70,7 @@ export function wantedParts(
           hasAuthority: certificateData(world, cluster, "Authority") !== undefined,
           outsideHosts: outside.map(({ host }) => host),
           members: secrets.needed,
+          mounted: secrets.mounted,
         }
       : undefined,
   });

@@ -50,6 +50,12 @@ function stepFor({ kind, name }: ClusterObject): ApplyObject {
 /** No pod is the worse for it if these are refused. */
 const BESIDE_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
 
+/** How many pods a StatefulSet that is made now can have, with what is missing. */
+export function possiblePods({ objects }: Observation): number {
+  const missing = objects.filter(({ kind, state }) => !BESIDE_PODS.has(kind) && state === "Missing");
+  return Math.min(...missing.map(({ podsWithout = 0 }) => podsWithout));
+}
+
 /**
  * Pods are not begun with before their ServiceAccount and the Services are there: under the name of somebody else's they
  * would have his rights, or his clients. Nor before the NetworkPolicy: their ports would be open. Pods that there are go on.
@@ -57,9 +63,8 @@ const BESIDE_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "Co
  */
 function withoutObjects(observation: Observation, { step }: Decision): Decision | undefined {
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;
-  const { statefulSet, objects } = observation;
-  const lacks = objects.some(({ kind, state }) => !BESIDE_PODS.has(kind) && state === "Missing");
-  if (statefulSet ? statefulSet.isFormer !== true : !lacks) return undefined;
+  const { statefulSet } = observation;
+  if (statefulSet ? statefulSet.isFormer !== true : step.replicas <= possiblePods(observation)) return undefined;
   const message = `the cluster is not begun with: ${refusalText(observation)}`;
   return wait("ObjectRefused", message, RETRY_MS.pod, observation.latched.operation);
 }

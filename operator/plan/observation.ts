@@ -152,6 +152,8 @@ export interface ClusterObject {
    * looks as it should, but this operator has not applied it yet, and may have to take away what an older one wrote.
    */
   readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed";
+  /** Of a Secret: so many pods can be made without it. */
+  readonly podsWithout?: number;
 }
 
 /** What was written into the status before an act, and holds across restarts of the operator. */

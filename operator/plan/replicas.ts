@@ -1,11 +1,23 @@
 import { podName } from "../types/names.ts";
 import { act, operation } from "./decide.ts";
 import type { Decision } from "./decision.ts";
+import { possiblePods } from "./objects.ts";
 import type { Quorate } from "./quorum.ts";
 
 /** As many pods as are wanted, and one for every member that is still there. */
-export function neededReplicas({ cluster, members }: Quorate): number {
-  return Math.max(cluster.wanted, ...members.map(({ ordinal = -1 }) => ordinal + 1));
+export function neededReplicas(observation: Quorate): number {
+  return Math.max(observation.cluster.wanted, memberReplicas(observation));
+}
+
+function memberReplicas({ members }: Quorate): number {
+  return Math.max(0, ...members.map(({ ordinal = -1 }) => ordinal + 1));
+}
+
+/** A StatefulSet that is made anew never has too few for the members: it would stop their pods. */
+function mostReplicas(observation: Quorate): number {
+  const { statefulSet } = observation;
+  if (statefulSet) return statefulSet.firstUncertified ?? Infinity;
+  return Math.max(memberReplicas(observation), possiblePods(observation));
 }
 
 /**
@@ -13,7 +25,7 @@ export function neededReplicas({ cluster, members }: Quorate): number {
  * flight, as it is.
  */
 export function grow(observation: Quorate): Decision | undefined {
-  const needed = Math.min(neededReplicas(observation), observation.statefulSet?.firstUncertified ?? Infinity);
+  const needed = Math.min(neededReplicas(observation), mostReplicas(observation));
   const replicas = observation.statefulSet?.replicas ?? 0;
   if (replicas >= needed) return undefined;
   const message = `${String(needed)} pods are needed, the StatefulSet has ${String(replicas)}`;

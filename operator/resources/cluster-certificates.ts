@@ -16,6 +16,8 @@ import type { MemberSecrets } from "./member-secrets.ts";
 export interface WantedCertificate {
   readonly purpose: CertificatePurpose;
   readonly secret: string;
+  /** Of the member whose own it is. */
+  readonly ordinal?: number;
   /** With authentication on, a client is the user of this name. */
   readonly commonName: string;
   /** The name is not written as a common name, so the certificate is no login. */
@@ -70,7 +72,7 @@ export function clusterCertificates(
   const all = [
     wanted("Authority", `Kvorum ${namespace}/${name}`),
     ...(hasShared ? [member(certificateSecretName(name, "Members"), "*")] : []),
-    ...ordinals.map((ordinal) => member(memberSecretName(name, ordinal), podName(name, ordinal))),
+    ...ordinals.map((ordinal) => ({ ...member(memberSecretName(name, ordinal), podName(name, ordinal)), ordinal })),
     wanted("Operator", ROOT_USER),
     // Only the role root gets a snapshot. The user root is in all data with authentication on, also where no quorum could add another.
     wanted("Backup", ROOT_USER),

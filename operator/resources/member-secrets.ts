@@ -17,6 +17,8 @@ export interface MemberSecrets {
 export interface LayoutState {
   /** Undefined: there is none, or it has no TLS. */
   readonly template: SecretLayout | undefined;
+  /** Whether there is the shared Secret and no StatefulSet: one that is made anew need not wait for the others. */
+  readonly canFallBack: boolean;
   /** Of the pods that have TLS. */
   readonly pods: readonly SecretLayout[];
   /** Whether the operator can sign certificates that everybody takes who takes the shared one. */
@@ -33,6 +35,11 @@ export function wantedLayout({ template, canSign }: LayoutState): SecretLayout {
   return template === "PerMember" || canSign ? "PerMember" : "Shared";
 }
 
+/** What pods mount until that is there. */
+export function interimLayout({ template, canFallBack }: LayoutState): SecretLayout | undefined {
+  return canFallBack ? "Shared" : template;
+}
+
 /** The Secrets of these layouts. */
 export function secretsOf(layouts: readonly (SecretLayout | undefined)[], size: number): MemberSecrets {
   return {
@@ -41,7 +48,13 @@ export function secretsOf(layouts: readonly (SecretLayout | undefined)[], size: 
   };
 }
 
+/** How many pods of that layout can start without the Secret of that ordinal, or without the shared one. */
+export function podsWithout(layout: SecretLayout, ordinal: number | undefined): number {
+  if (layout === "PerMember") return ordinal ?? Infinity;
+  return ordinal === undefined ? 0 : Infinity;
+}
+
 /** A Secret is there before the first pod mounts it, and is looked after until the last one has gone. */
 export function memberSecrets(state: LayoutState): MemberSecrets {
-  return secretsOf([wantedLayout(state), state.template, ...state.pods], state.size);
+  return secretsOf([wantedLayout(state), interimLayout(state), ...state.pods], state.size);
 }

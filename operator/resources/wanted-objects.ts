@@ -51,6 +51,8 @@ export interface TlsState {
   /** Where clients outside of Kubernetes reach the members: their certificate names it. */
   readonly outsideHosts: readonly string[];
   readonly members: MemberSecrets;
+  /** The ordinals whose pods read a Secret of their own already. */
+  readonly mounted: readonly number[];
 }
 
 /** A claim that there is. */
@@ -84,12 +86,17 @@ function policyPart(
   return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
 }
 
-/** Before the members: their pods wait for the Secret. Those that nobody uses any more stay: applications may have them mounted. */
+/**
+ * Before the members: their pods wait for the Secret. Those that nobody uses any more stay: applications may have them mounted.
+ * Those that no pod reads yet come last, for a quota may not have room for all.
+ */
 function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly WantedPart[] {
   if (!tls) return [];
   const canBeMade = tls.hasAuthority || cluster.spec.tls?.secrets !== undefined;
+  const isAhead = ({ ordinal }: WantedCertificate): boolean => ordinal !== undefined && !tls.mounted.includes(ordinal);
   return clusterCertificates(cluster, tls.outsideHosts, tls.members)
     .filter(({ purpose }) => purpose === "Authority" || (canBeMade && (purpose !== "Connection" || tls.isServed)))
+    .toSorted((a, b) => Number(isAhead(a)) - Number(isAhead(b)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 

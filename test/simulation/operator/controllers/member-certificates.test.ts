@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
 import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
@@ -39,6 +39,7 @@ const secrets = () =>
     .flatMap(({ metadata }) => /^x-kvorum-(member.*)/.exec(metadata.name)?.[1] ?? [])
     .toSorted()
     .join();
+const state = () => [simulation.objects.find("statefulSets", "x") !== undefined, layouts(), [...bare]];
 const THREE = "member-0,member-1,member-2";
 
 function refuse(secret: string | undefined): void {
@@ -152,4 +153,55 @@ test("and while the only authority that can sign is one that running application
   expect(secrets()).toBe("members");
   await simulation.after(2);
   expect([secrets(), [...bare]]).toEqual([THREE, []]);
+});
+
+test("under a quota the Secrets that are in use come before those that no pod mounts yet", async () => {
+  await asOfBefore();
+  const { objects, kube } = simulation;
+  const most = objects.list("secrets").length;
+  const refusal = new KubeError({ kind: "Forbidden" }, "a quota", { status: 403 });
+  kube.refuse = ({ verb, kind }) =>
+    verb === "create" && kind === "Secret" && objects.list("secrets").length >= most ? refusal : undefined;
+  for (const name of ["x-kvorum-operator", "x-kvorum-backup", "x-connection"]) objects.delete("secrets", name);
+  await simulation.lives({ paused: false });
+  expect([secrets(), objects.list("secrets").length]).toEqual(["members", most]);
+});
+
+describe.each(["stay", "go with it"])("a deleted StatefulSet whose pods %s is made anew", (fate) => {
+  async function loseStatefulSet(): Promise<void> {
+    const { objects } = simulation;
+    await simulation.lives({ paused: true });
+    if (fate === "stay")
+      for (const { metadata } of objects.list("pods"))
+        objects.patch("pods", metadata.name, { metadata: { ownerReferences: null } });
+    else simulation.lostLife = simulation.cluster().metadata.uid;
+    objects.delete("statefulSets", "x");
+    await simulation.lives();
+    await simulation.lives({ paused: false });
+  }
+
+  test.each(["x-kvorum-member-3", "x-kvorum-backup"])(
+    "though %s is refused, which none of them reads",
+    async (name) => {
+      refuse(name);
+      if (name === "x-kvorum-backup") simulation.objects.delete("secrets", name);
+      else await simulation.lives({ replicas: 4 });
+      await loseStatefulSet();
+      expect(state()).toEqual([true, ["PerMember", "PerMember", "PerMember"], []]);
+    },
+  );
+
+  test("with the shared certificate, while a member cannot have its own", async () => {
+    await asOfBefore();
+    refuse("x-kvorum-member-1");
+    await loseStatefulSet();
+    expect(state()).toEqual([true, ["Shared", "Shared", "Shared"], []]);
+  });
+
+  test("only when every member has a certificate", async () => {
+    refuse("x-kvorum-member-2");
+    simulation.objects.delete("secrets", "x-kvorum-member-2");
+    await loseStatefulSet();
+    expect(simulation.objects.find("statefulSets", "x")).toBeUndefined();
+  });
 });
