@@ -15,6 +15,7 @@ export function certificateVolume(cluster: string, purpose: CertificatePurpose):
 /**
  * The certificates of all members, each in a folder with its pod's name: the pods of a StatefulSet have the same volumes, and a
  * `subPath` would never be renewed. It names every Secret that there may be, so that no pod restarts when the cluster grows.
+ * So all are optional, at a price: kubelet takes the files of a deleted one away, and its member cannot start until it is back.
  */
 export function memberCertificatesVolume(cluster: string): Volume {
   const sources = ORDINALS.map((ordinal) => {
