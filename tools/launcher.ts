@@ -68,7 +68,9 @@ if [ -z "$node" ]; then
 fi
 UV_THREADPOOL_SIZE=\${UV_THREADPOOL_SIZE:-${THREAD_POOL_SIZE}}
 MALLOC_ARENA_MAX=\${MALLOC_ARENA_MAX:-${MALLOC_ARENAS}}
-export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX
+# The first start leaves the compiled program for the next ones, if it may write there.
+NODE_COMPILE_CACHE=\${NODE_COMPILE_CACHE:-$dist/compiled}
+export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX NODE_COMPILE_CACHE
 # Node forgets that a signal was ignored; under nohup SIGHUP is, the lowest bit of the mask.
 KVORUM_SIGHUP=default
 if [ -r /proc/self/status ]; then
@@ -89,7 +91,7 @@ export function directLauncher(main: string, flags: readonly string[] = NODE_FLA
   return `#!/usr/bin/env -S node ${flags.join(" ")}\nimport "../${main}";\n`;
 }
 
-/** What a launcher sets unless it is set already. In a container nobody ignores SIGHUP beforehand. */
+/** What a launcher sets unless it is set already. In a container nobody ignores SIGHUP beforehand, and no start leaves anything for the next. */
 export const LAUNCHER_ENVIRONMENT = {
   UV_THREADPOOL_SIZE: String(THREAD_POOL_SIZE),
   MALLOC_ARENA_MAX: String(MALLOC_ARENAS),

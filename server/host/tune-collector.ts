@@ -1,3 +1,4 @@
+import { flushCompileCache } from "node:module";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
@@ -10,6 +11,8 @@ const HEAP_GROWING_PERCENT = 60;
  * V8 reads them anew at each collection.
  */
 export function tuneCollector(): void {
+  // Compiled code is good only under the flags that it was saved with: those of the next start.
+  flushCompileCache();
   setFlagsFromString(`--heap-growing-percent=${String(HEAP_GROWING_PERCENT)}`);
   // V8 would make objects old from the start where many happened to be alive at one collection. A row of a scan then keeps its buffers until
   // the next full one, which stops the loop for 50 ms to free them.
