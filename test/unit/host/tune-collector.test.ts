@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
+import { growingPercent } from "../../../server/host/tune-collector.ts";
 import { NODE_FLAGS } from "../../../tools/launcher.ts";
 
 function printed(flags: readonly string[], program: string): string {
@@ -18,4 +19,13 @@ test("young garbage can be collected afterwards, in threads too", () => {
     eval(collect);
     new (require("node:worker_threads").Worker)(collect, { eval: true });`;
   expect(printed(NODE_FLAGS, program)).toBe("collected\ncollected");
+});
+
+test.each([
+  { heap: 30, buffers: 10, between: 18 },
+  { heap: 30, buffers: 64, between: 18 },
+  { heap: 30, buffers: 544, between: 78 },
+  { heap: 1000, buffers: 544, between: 660 },
+])("a heap of $heap MiB with $buffers MiB of buffers is collected after $between MiB", ({ heap, buffers, between }) => {
+  expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
 });
