@@ -23,7 +23,7 @@ const LOOK_SHARE = 1 / 32;
 const UNSAVED_SHARE = 1 / 32;
 /** Pages may hold so many times the records that there are. */
 const MAX_GROWTH = 1.5;
-/** Between two whole indexes: whoever compacts every second does not have one saved every second. */
+/** Before a whole index that a compaction asks for, and after a failure: whoever compacts every second does not have one saved every second. */
 const REST_MS = 10_000;
 
 export interface IndexSaverOptions {
@@ -44,7 +44,8 @@ export class IndexSaver {
   readonly #options: IndexSaverOptions;
   #isRunning = false;
   #isStopped = false;
-  #restsUntilMs = 0;
+  #last: Outcome | undefined;
+  #lastMs = 0;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
@@ -55,13 +56,16 @@ export class IndexSaver {
     if (this.#isRunning || this.#isStopped) return;
     const { replica, clock, leastRecords, onFailure } = this.#options;
     const { unsavedRecords, records, isSavedIndexOvertaken } = replica.machine.mvcc;
-    if (records < leastRecords || clock.monotonicMs() < this.#restsUntilMs) return;
+    if (records < leastRecords) return;
+    const rests = this.#last === "given up" || (isSavedIndexOvertaken && this.#last !== undefined);
+    if (rests && clock.monotonicMs() < this.#lastMs + REST_MS) return;
     if (!isSavedIndexOvertaken && unsavedRecords < Math.max(leastRecords / 4, records * UNSAVED_SHARE)) return;
     this.#isRunning = true;
     this.#save().then(
       (outcome) => {
         this.#isRunning = false;
-        if (outcome !== "added") this.#restsUntilMs = clock.monotonicMs() + REST_MS;
+        this.#last = outcome;
+        this.#lastMs = clock.monotonicMs();
       },
       (error: unknown) => {
         if (!this.#isStopped) onFailure(error);

@@ -143,3 +143,24 @@ test("compactions that stay behind the saved index do not let it grow without en
   }
   expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
 });
+
+test("it rests before it saves all again after a compaction, but not before it adds", async () => {
+  const setting = setUp(100);
+  const savedAtOnce = async (): Promise<number | undefined> => {
+    setting.saver.onApplied();
+    for (let turn = 0; turn < 5; turn++) {
+      setting.clock.advance(100);
+      await new Promise(setImmediate);
+    }
+    return (await readSavedIndexHead(setting.store))?.revision;
+  };
+  putKeys(setting, 100);
+  expect(await savedAtOnce()).toBe(101);
+  putKeys(setting, 50);
+  expect(await savedAtOnce()).toBe(151);
+  putKeys(setting, 50);
+  compact(setting.member, 201, true);
+  expect(await savedAtOnce()).toBe(151);
+  setting.clock.advance(10_000);
+  expect(await savedAtOnce()).toBe(201);
+});
