@@ -18,6 +18,8 @@ export interface Compatibility {
   readonly alarmSuffix: string;
   /** Why bytes are no message. Go has many texts for that in 3.6; this is the most common. */
   readonly unreadableText: string;
+  /** The most streams at a time that a port with TLS for both calls and HTTP offers. */
+  readonly maxTlsStreams: number;
   readonly removedFlags: RegExp | undefined;
   readonly unknownGates: readonly string[];
   /** Whether the path of a Unix socket may be advertised to clients. */
@@ -38,6 +40,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     authStatusNeedsRoot: true,
     alarmSuffix: " ",
     unreadableText: "unexpected EOF",
+    maxTlsStreams: 2 ** 32 - 1,
     removedFlags: undefined,
     unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
     advertisesSockets: false,
@@ -52,6 +55,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     authStatusNeedsRoot: false,
     alarmSuffix: "",
     unreadableText: "proto: cannot parse invalid wire-format data",
+    maxTlsStreams: 2 ** 31 - 1,
     removedFlags: /^(?:experimental-|discovery$|discovery-proxy$)/,
     unknownGates: [],
     advertisesSockets: true,

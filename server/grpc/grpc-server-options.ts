@@ -9,6 +9,8 @@ export interface GrpcServerOptions {
   /** Bytes of the largest request message. */
   readonly maxReceiveBytes: number;
   readonly maxConcurrentStreams: number;
+  /** A second limit for them, with TLS on a port that also serves HTTP. */
+  readonly maxTlsStreams?: number;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
   /** How far apart a client's pings have to be; undefined: any distance is fine. */

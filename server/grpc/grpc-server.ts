@@ -39,7 +39,8 @@ export class GrpcServer {
       keepaliveTimeoutMs: options.keepaliveTimeoutMs,
       minPingIntervalMs: options.minPingIntervalMs ?? 0,
     };
-    this.#tlsLimits = { ...this.#limits, minPingIntervalMs: 0 };
+    const maxConcurrentStreams = Math.min(options.maxConcurrentStreams, options.maxTlsStreams ?? Infinity);
+    this.#tlsLimits = { ...this.#limits, maxConcurrentStreams, minPingIntervalMs: 0 };
   }
 
   /** Serves HTTP/2 on a connection whose first bytes have not been consumed. */

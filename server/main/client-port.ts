@@ -150,6 +150,7 @@ export class ClientPort {
     this.#grpc = new GrpcServer(services.methods, {
       maxReceiveBytes: maxMessageBytes(this.#config),
       maxConcurrentStreams: this.#config.maxConcurrentStreams,
+      maxTlsStreams: this.#config.compatibility.maxTlsStreams,
       unreadableText: this.#config.compatibility.unreadableText,
       keepaliveTimeMs: this.#config.grpcKeepaliveIntervalMs,
       keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,

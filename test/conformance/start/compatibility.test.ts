@@ -1,3 +1,6 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect, type Settings } from "node:http2";
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
@@ -8,6 +11,7 @@ import {
   Maintenance,
   RangeRequest_SortTarget,
 } from "../../../server/proto/gen/rpc_pb.js";
+import { TestAuthority } from "../../support/certificates.ts";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { answerOf } from "../../support/compared-answers.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
@@ -145,4 +149,24 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   await restart("3.6");
   await lead(cluster, first);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
+});
+
+async function streamsOfferedWithTls(server: string): Promise<number | undefined> {
+  const authority = await TestAuthority.make(tempFolder(), "streams");
+  const tls = { caFile: authority.caFile, ...(await authority.issue("member", ["127.0.0.1"])) };
+  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, tls });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const [ca, cert, privateKey] = [tls.caFile, tls.certFile, tls.keyFile].map((file) => readFileSync(file));
+  const session = connect(cluster.member(0).clientUrl, { ca, cert, key: privateKey });
+  const [settings] = (await once(session, "remoteSettings")) as [Settings];
+  session.destroy();
+  return settings.maxConcurrentStreams;
+}
+
+test.each([
+  ["etcd", "source", 2 ** 32 - 1],
+  ["etcd-3.7", "source-3.7", 2 ** 31 - 1],
+])("with TLS a member offers as many streams as %s", async (theirs, ours, streams) => {
+  expect(await Promise.all([theirs, ours].map(streamsOfferedWithTls))).toEqual([streams, streams]);
 });
