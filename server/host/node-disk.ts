@@ -108,7 +108,7 @@ class NodeFile implements DiskFile {
   }
 
   async writeSynced(bytes: Uint8Array, position: number): Promise<void> {
-    const descriptor = await (this.#syncing ??= this.#openSyncing());
+    const descriptor = await this.#syncingDescriptor();
     if (descriptor === undefined) return this.write([bytes], position).then(() => this.datasync());
     for (let at = 0; at < bytes.length;) {
       const from = at;
@@ -116,6 +116,10 @@ class NodeFile implements DiskFile {
         fs.write(descriptor, bytes, from, bytes.length - from, position + from, done),
       );
     }
+  }
+
+  #syncingDescriptor(): Promise<number | undefined> {
+    return (this.#syncing ??= this.#openSyncing());
   }
 
   /** By the first descriptor, not by the name, which may be another file's by now. Undefined: there is no /proc, or no descriptor left. */
@@ -162,7 +166,7 @@ class NodeFile implements DiskFile {
 
   async fillHole(position: number, length: number): Promise<void> {
     // An fdatasync that fails is about earlier writes too, and must not be passed over.
-    if ((await (this.#syncing ??= this.#openSyncing())) === undefined) return;
+    if ((await this.#syncingDescriptor()) === undefined) return;
     try {
       await this.writeSynced(new Uint8Array(length), position);
     } catch (error) {

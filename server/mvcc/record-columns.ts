@@ -32,22 +32,30 @@ export class RecordColumns {
   }
 
   get(main: Revision, sub: number): Uint8Array | undefined {
+    const position = this.#find(main, sub);
+    if (position === undefined) return undefined;
+    const [numbers, at] = [this.#numbers, position * WIDTH];
+    const buffer = this.#buffers[numbers[at + BUFFER] as number] as ArrayBufferLike;
+    return new Uint8Array(buffer, numbers[at + OFFSET], numbers[at + LENGTH]);
+  }
+
+  #find(main: Revision, sub: number): number | undefined {
     if (this.isNext(main, sub)) return undefined;
     // Most revisions have one record, and a search over thousands is mostly a wait for memory.
     const guess = main - (this.#numbers[MAIN] as number);
     if (guess < 0) return undefined;
-    const isThere =
-      guess < this.#count && this.#numbers[guess * WIDTH + MAIN] === main && this.#numbers[guess * WIDTH + SUB] === sub;
-    let low = isThere ? guess : 0;
-    for (let high = isThere ? guess : this.#count - 1; low < high;) {
+    if (guess < this.#count && this.#isAt(guess, main, sub)) return guess;
+    let low = 0;
+    for (let high = this.#count - 1; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#isBefore(middle, main, sub)) low = middle + 1;
       else high = middle;
     }
-    const [numbers, at] = [this.#numbers, low * WIDTH];
-    if (numbers[at + MAIN] !== main || numbers[at + SUB] !== sub) return undefined;
-    const buffer = this.#buffers[numbers[at + BUFFER] as number] as ArrayBufferLike;
-    return new Uint8Array(buffer, numbers[at + OFFSET], numbers[at + LENGTH]);
+    return this.#isAt(low, main, sub) ? low : undefined;
+  }
+
+  #isAt(position: number, main: Revision, sub: number): boolean {
+    return this.#numbers[position * WIDTH + MAIN] === main && this.#numbers[position * WIDTH + SUB] === sub;
   }
 
   #isBefore(position: number, main: Revision, sub: number): boolean {
