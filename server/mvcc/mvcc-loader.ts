@@ -33,6 +33,7 @@ export class MvccLoader {
   /** Of the keys that have a value and a lease. */
   readonly leases = new LargeMap<LeaseId>();
   #lastRevision: Revision = 0;
+  #greatestKey: ByteString = "";
   #rows = 0;
 
   constructor(index: TreeIndex, sizes: SizeAccounting) {
@@ -84,7 +85,11 @@ export class MvccLoader {
   }
 
   #add(key: ByteString, version: KeyVersion): void {
-    this.#index.add(key, this.#index.get(key), version);
+    // Pages have their keys in order.
+    if (key > this.#greatestKey) {
+      this.#greatestKey = key;
+      this.#index.append(key, version);
+    } else this.#index.add(key, this.#index.get(key), version);
     this.#sizes.added(version.rowBytes);
     this.#lastRevision = Math.max(this.#lastRevision, version.main);
   }

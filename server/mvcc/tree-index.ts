@@ -69,6 +69,14 @@ export class TreeIndex implements HistoryIndex {
     else this.#insert(key, version);
   }
 
+  /** The first version of a key that comes after all that are here. It needs no search. */
+  append(key: ByteString, version: KeyVersion): void {
+    let node = this.#root;
+    while (!(node instanceof KeyBlock)) node = node.children[node.children.length - 1] as Node;
+    this.#missing = { key, block: node, position: node.count };
+    this.add(key, undefined, version);
+  }
+
   /**
    * Visits at most `limit` keys, dead ones too, and fewer long ones; returns where to go on, undefined at the end of the range. The
    * visitor must neither change the index nor keep the handle, which is the same at every visit.
