@@ -41,6 +41,7 @@ export class StateLoader {
   readonly #keys: MvccLoader;
   readonly #meta = new Map<string, Uint8Array>();
   readonly #onFinish: (recovered: RecoveredState) => void;
+  #dbSize = 0;
 
   constructor(targets: LoadTargets, onFinish: (recovered: RecoveredState) => void) {
     this.#targets = targets;
@@ -62,7 +63,7 @@ export class StateLoader {
 
   /** The same for rows that come by bucket, as those of a snapshot. */
   bucketRow(bucket: AnyBucket, key: Uint8Array, value: Uint8Array): void {
-    const { lessor, membership, alarms, auth, sizes, failedEntries } = this.#targets;
+    const { lessor, membership, alarms, auth, failedEntries } = this.#targets;
     switch (bucket) {
       case "key":
         return this.#keys.row(key, 0, value);
@@ -78,7 +79,7 @@ export class StateLoader {
         this.#meta.set(text(key), value);
         return;
       case "private":
-        if (text(key) === text(PRIVATE_ROWS.dbSize)) sizes.restore(readUint64(value));
+        if (text(key) === text(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
         else if (text(key) === text(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
         else if (text(key) === text(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
         return;
@@ -91,10 +92,11 @@ export class StateLoader {
 
   /** After the last row. `saved`: up to where the saved index was, and the last compaction that it had seen, if there were pages. */
   finish(saved?: { readonly revision: Revision; readonly compactRevision: Revision }): RecoveredState {
-    const { mvcc, lessor, auth, storageVersion } = this.#targets;
+    const { mvcc, lessor, auth, sizes, storageVersion } = this.#targets;
     auth.finishLoading();
     const finished = this.#compactRevision(META.finishedCompactRevision);
     if (saved && finished > saved.compactRevision) this.#keys.compact(finished);
+    sizes.restore(this.#dbSize);
     mvcc.restore({
       lastRevision: this.#keys.lastRevision,
       scheduledCompactRevision: this.#compactRevision(META.scheduledCompactRevision),

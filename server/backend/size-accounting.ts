@@ -52,9 +52,12 @@ export class SizeAccounting {
     this.#dbSize = this.dbSizeInUse;
   }
 
-  /** The size that was written down before a restart: free pages are not in the rows. */
+  /**
+   * After the last row is loaded: the size that was written down before the restart. Free pages are not in the rows, and what was
+   * loaded only to be dropped again, as compacted versions of a saved index are, has taken none.
+   */
   restore(dbSize: number): void {
-    this.#grow(dbSize);
+    this.#dbSize = Math.max(dbSize, this.dbSizeInUse);
   }
 
   #grow(dbSize: number): void {

@@ -36,7 +36,7 @@ function contents({ mvcc, lessor, sizes }: StateMachine) {
     keys.push([history.key, history.versionsBetween(0, Infinity), lessor.leaseOf(history.key)]);
   });
   const { currentRevision, compactRevision, keyCount } = mvcc;
-  return { keys, keyCount, currentRevision, compactRevision, inUse: sizes.dbSizeInUse };
+  return { keys, keyCount, currentRevision, compactRevision, inUse: sizes.dbSizeInUse, dbSize: sizes.dbSize };
 }
 
 /** What a start would find now. */
@@ -163,4 +163,18 @@ test("it rests before it saves all again after a compaction, but not before it a
   expect(await savedAtOnce()).toBe(151);
   setting.clock.advance(10_000);
   expect(await savedAtOnce()).toBe(201);
+});
+
+test("versions on pages that were compacted since do not count against the quota after a start", async () => {
+  const setting = setUp(100);
+  const { member, store, flusher } = setting;
+  putKeys(setting, 1000);
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 40; i++) member.put("hot", "v".repeat(10_000));
+    const head = must(await savedAfterRest(setting));
+    compact(member, head.revision, true);
+  }
+  await flusher.flush();
+  expect(await usableSavedIndex(store)).toMatchObject({ pages: 5 });
+  expect(contents(await loaded(store))).toEqual(contents(member.machine));
 });
