@@ -34,7 +34,9 @@ export function tuneCollector(): void {
  */
 export function growingPercent(heapBytes: number, bufferBytes: number): number {
   const moreBytes = Math.max(0, bufferBytes - FEW_BUFFER_BYTES) * BUFFER_GROWTH;
-  return HEAP_GROWING_PERCENT + Math.round((100 * moreBytes) / heapBytes);
+  const factor = 1 + (100 * moreBytes) / heapBytes / HEAP_GROWING_PERCENT;
+  // In few steps: Node keeps the compiled code of threads apart for each value.
+  return HEAP_GROWING_PERCENT * 2 ** Math.round(Math.log2(factor));
 }
 
 function followMemory(before: number | undefined): void {

@@ -24,8 +24,8 @@ test("young garbage can be collected afterwards, in threads too", () => {
 test.each([
   { heap: 30, buffers: 10, between: 18 },
   { heap: 30, buffers: 64, between: 18 },
-  { heap: 30, buffers: 544, between: 78 },
-  { heap: 1000, buffers: 544, between: 660 },
+  { heap: 30, buffers: 544, between: 72 },
+  { heap: 1000, buffers: 544, between: 600 },
 ])("a heap of $heap MiB with $buffers MiB of buffers is collected after $between MiB", ({ heap, buffers, between }) => {
   expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
 });
