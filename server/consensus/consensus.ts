@@ -86,7 +86,7 @@ export class Consensus implements Log {
     this.#firstElection = new FirstElection(
       { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
       this.#raft,
-      options.electionTicks,
+      { electionTicks: options.electionTicks, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
     );
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),
@@ -236,8 +236,7 @@ export class Consensus implements Log {
     this.#stuckState.tick(this.#options.client.beats);
     // A leader need not stand for election, and one that was removed may still be handing over.
     if (this.#isLeader || (!this.#removals.isInDoubt && !this.#abstention.isOn && this.#rollback.mayCampaign)) {
-      this.#firstElection.beforeTick();
-      this.#raft.tick();
+      this.#firstElection.tick();
     }
     this.#loop.schedule();
   };

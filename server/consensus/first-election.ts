@@ -5,11 +5,12 @@ import type { RawNode } from "../raft/raw-node.ts";
 /** How many ticks the first member of a new cluster hurries its election. */
 const HURRIED_TICKS = 20;
 
-/**
- * Ticks after which an only voter elects itself. If it runs on a copy from a time when it was alone, the others have tried its port by
- * then, and told it (`rollback-guard`).
- */
-const LONE_TICKS = 3;
+/** How long things take at a start. */
+export interface StartTicks {
+  readonly electionTicks: number;
+  /** Until each running member that misses this one has called. */
+  readonly callersTicks: number;
+}
 
 /** What a member knows when it starts. */
 export interface StartOfMember {
@@ -20,17 +21,17 @@ export interface StartOfMember {
   readonly log: { readonly hardState: { readonly term: Term } };
 }
 
-/** Shortens the time until a member that starts has a leader. */
+/** Decides how soon a member that starts asks for votes. */
 export class FirstElection {
   readonly #start: StartOfMember;
   readonly #raft: RawNode;
-  readonly #electionTicks: number;
+  readonly #timing: StartTicks;
   #ticks = 0;
 
-  constructor(start: StartOfMember, raft: RawNode, electionTicks: number) {
+  constructor(start: StartOfMember, raft: RawNode, timing: StartTicks) {
     this.#start = start;
     this.#raft = raft;
-    this.#electionTicks = electionTicks;
+    this.#timing = timing;
   }
 
   /**
@@ -39,26 +40,39 @@ export class FirstElection {
    */
   advance(): void {
     if (this.#start.log.hardState.term === 0) return;
-    for (let tick = 2; tick < this.#electionTicks; tick++) this.#raft.tick();
+    for (let tick = 2; tick < this.#timing.electionTicks; tick++) this.#raft.tick();
+  }
+
+  /** Lets a tick of raft's pass. */
+  tick(): void {
+    const { isFresh } = this.#start;
+    const { callersTicks } = this.#timing;
+    this.#ticks++;
+    if (isFresh) this.#hurryFounding();
+    else if (this.#ticks <= callersTicks && this.#isAlone()) {
+      // An only voter needs no random wait, which keeps candidates apart. But it may run on a copy from a time when it was alone,
+      // and then its peers have to tell it first (`rollback-guard`).
+      if (this.#ticks === callersTicks) this.#raft.campaign();
+      return;
+    }
+    this.#raft.tick();
   }
 
   /**
    * Nobody leads a new cluster yet, and its members have nothing to wait for: the one with the smallest id asks for votes
-   * at every tick until somebody leads. A pre-vote that fails because the others are not up yet harms nobody. Nor does an only
-   * voter wait for a random time, which is there to keep candidates apart.
+   * at every tick until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
    */
-  beforeTick(): void {
-    const { isFresh, peers, selfId, log } = this.#start;
-    if (log.hardState.term === 0 || this.#ticks >= HURRIED_TICKS) return;
-    this.#ticks++;
+  #hurryFounding(): void {
+    const { peers, selfId, log } = this.#start;
+    if (log.hardState.term === 0 || this.#ticks > HURRIED_TICKS) return;
     const { leader, term } = this.#raft.basicStatus();
-    if (leader !== NO_NODE) return;
-    const isFirstFounder = isFresh && term <= 1 && peers.every((peer) => peer.id >= selfId);
-    if (isFirstFounder || (this.#ticks === LONE_TICKS && this.#isOnlyVoter())) this.#raft.campaign();
+    if (leader === NO_NODE && term <= 1 && peers.every((peer) => peer.id >= selfId)) this.#raft.campaign();
   }
 
-  #isOnlyVoter(): boolean {
-    const voters = jointVoters(this.#raft.status().configuration);
-    return voters.size === 1 && voters.has(this.#start.selfId);
+  /** Whether it is the only voter, and knows no leader. */
+  #isAlone(): boolean {
+    const { leader, configuration } = this.#raft.status();
+    const voters = jointVoters(configuration);
+    return leader === NO_NODE && voters.size === 1 && voters.has(this.#start.selfId);
   }
 }

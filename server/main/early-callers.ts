@@ -10,10 +10,15 @@ const LISTEN_MS = 1200;
 
 /** Listens at the peer port until each running member that misses this one has called; resolves with their peer URLs. */
 export async function earlyCallers(
-  { initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">,
+  config: Pick<Config, "initialAdvertisePeerUrls">,
   logHome: Pick<LogHome, "callers">,
 ): Promise<readonly string[]> {
-  const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
-  await pause(nodeClock, isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS);
+  await pause(nodeClock, callersMs(config));
   return logHome.callers();
+}
+
+/** How long after the peer port has opened each running member that misses this one has called. */
+export function callersMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
+  const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
+  return isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS;
 }

@@ -1,6 +1,7 @@
 import type { Config } from "../config/config.ts";
 import { machineMemoryBytes } from "../host/machine-memory.ts";
 import type { NodeConfig } from "../node/node-options.ts";
+import { callersMs } from "./early-callers.ts";
 
 /** Decoded records kept in memory for reads. */
 const VALUE_CACHE_BYTES = 16 * 1024 * 1024;
@@ -38,6 +39,7 @@ export function nodeConfig(config: Config): NodeConfig {
     tickMs: config.heartbeatIntervalMs,
     electionTicks: Math.floor(config.electionTimeoutMs / config.heartbeatIntervalMs),
     preVote: config.preVote,
+    callersMs: callersMs(config),
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
     logBytes: memoryBytes * LOG_SHARE,

@@ -35,6 +35,8 @@ export interface NodeConfig {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
+  /** How long after a start each running member that misses this one has called. */
+  readonly callersMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   /** Neither of the two counts holds more than so many bytes of entries in memory. */

@@ -242,7 +242,7 @@ export class NodeRuntime {
 
   #openLog(): Log {
     const { selfId, clusterId, replica, peers, isFresh, log, wal, mark, removalMark } = this.#recovered;
-    const { tickMs, electionTicks, preVote, snapshotCatchUpEntries } = this.#config;
+    const { tickMs, electionTicks, preVote, callersMs, snapshotCatchUpEntries } = this.#config;
     const { members, removedIds } = replica.machine.membership;
     const start: LogStart = {
       selfId,
@@ -250,6 +250,7 @@ export class NodeRuntime {
       tickMs,
       electionTicks,
       preVote,
+      callersMs,
       members,
       removedIds,
       isFresh,

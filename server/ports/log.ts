@@ -156,6 +156,8 @@ export interface LogStart {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
+  /** How long after a start each running member that misses this one has called. */
+  readonly callersMs: number;
   /** Entries that are kept in memory for slow followers, and their bytes at most. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;

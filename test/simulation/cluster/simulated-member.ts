@@ -210,6 +210,7 @@ export class SimulatedMember {
     return {
       strictReconfigCheck,
       preVote,
+      callersMs: 300,
       snapshotCount,
       snapshotCatchUpEntries,
       savedIndexRecords,
