@@ -159,6 +159,8 @@ test("transactions are written and read as by the generated codecs, byte for byt
       else if (levels > 1) seen.nestedByHand++;
       else seen.byHand++;
     }),
+    // One of each kind: a hundred random ones may have no flat one among them.
+    { examples: [0, 1, LEVELS_BY_HAND].map((around): [TxnInit, number, bigint] => [{ success: [] }, around, 1n]) },
   );
   expect(Math.min(...Object.values(seen))).toBeGreaterThan(0);
 });
