@@ -7,7 +7,9 @@ import { backupReadiness, type BackupReadiness } from "../plan/backup-readiness.
 import { clusterEvents, type ClusterEvent } from "../plan/cluster-events.ts";
 import { clusterStatus } from "../plan/cluster-status.ts";
 import type { Decision } from "../plan/decision.ts";
+import type { Observation } from "../plan/observation.ts";
 import { plan } from "../plan/plan.ts";
+import type { ApplyObject } from "../plan/step.ts";
 import { stepEvent } from "../plan/step-event.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { EVENT_REASONS } from "../types/event-reason.ts";
@@ -122,7 +124,7 @@ export class EtcdClusterController {
     if (step.kind === "Wait") return { requeueAfterMs: Math.min(step.retryMs, LOOK_AGAIN_MS) };
     if (!this.#world.isLeader()) throw new StepError("this operator does not lead any more");
     const { uid } = cluster.metadata;
-    const about = step.kind === "ApplyObject" ? `${step.object} ${step.name} is applied` : decision.message;
+    const about = step.kind === "ApplyObject" ? whatIsDone(step, observed.observation) : decision.message;
     if (this.#steps.begins(uid, step)) this.#log(cluster, decision, about);
     try {
       const outcome = await executeStep(this.#world, cluster, step, observed);
@@ -168,4 +170,9 @@ export class EtcdClusterController {
 /** Nothing is left to do for it: whoever else holds it lets it go in his own time. */
 function isReleased({ metadata: { deletionTimestamp, finalizers = [] } }: EtcdCluster): boolean {
   return deletionTimestamp !== undefined && !finalizers.includes(FINALIZERS.cluster);
+}
+
+function whatIsDone({ object, name }: ApplyObject, { objects }: Observation): string {
+  const goes = objects.some((each) => each.kind === object && each.name === name && each.state === "Unwanted");
+  return `${object} ${name} is ${goes ? "deleted" : "applied"}`;
 }

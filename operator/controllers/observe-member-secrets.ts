@@ -82,10 +82,13 @@ function namesOf({ metadata: { name } }: EtcdCluster, { hasShared, ordinals }: M
 
 function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, claims }: ClusterObjects): LayoutState {
   const { metadata, spec, status } = cluster;
-  // A member that sleeps has only its claim, and one that has lost that too is still in the status.
+  // A member that sleeps has only its claim, and one that has lost that too is still in the status. What a member that has
+  // left leaves behind does not count: it outlasts the pod, and its Secret would go after the cluster was called ready.
+  const kept = claims.filter(({ claim }) => claim.metadata.deletionTimestamp === undefined);
+  const members = status?.members?.filter(({ id }) => id !== undefined) ?? [];
   const ordinals = [
-    ...[...pods, ...claims].map(({ ordinal }) => ordinal),
-    ...(status?.members ?? []).flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
+    ...[...pods, ...kept].map(({ ordinal }) => ordinal),
+    ...members.flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
   const shared = certificateSecret(world, cluster, "Members");
   return {

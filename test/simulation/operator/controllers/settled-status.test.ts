@@ -1,0 +1,47 @@
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { isTrue } from "../../../../operator/types/condition.ts";
+import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster } from "./situations.ts";
+import { RESOURCES } from "./stored-objects.ts";
+
+let simulation: Simulation;
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  await healthyCluster(simulation, { replicas: 3, storage: { size: "1Gi" }, tls: { mode: "Required" } });
+});
+afterEach(() => simulation.stop());
+
+/** Each value that `Ready` takes from now on, as far as it is about the newest spec. */
+function followReady(): readonly boolean[] {
+  const values: boolean[] = [];
+  simulation.kube.store.onChange(({ resource, object }) => {
+    if (resource !== RESOURCES.clusters) return;
+    const { metadata, status } = object as unknown as EtcdCluster;
+    const isReady = isTrue(status?.conditions, "Ready");
+    if (status?.observedGeneration === metadata.generation && values.at(-1) !== isReady) values.push(isReady);
+  });
+  return values;
+}
+
+describe.each([0.25, 1, 20])("with %d happenings between two turns of the operator", (pace) => {
+  test.each([
+    ["fewer members", { replicas: 1 }],
+    ["more members", { replicas: 5 }],
+    ["no members", { replicas: 0 }],
+    ["plain clients too", { tls: { mode: "Optional" } }],
+    ["no TLS", { tls: { mode: "Disabled" } }],
+    ["authentication", { auth: { enabled: true } }],
+  ])("a cluster that says Ready after it was asked for %s stays so", async (_, spec) => {
+    simulation.pace = pace;
+    const values = followReady();
+    await simulation.lives(spec);
+    expect(values).toEqual([false, true]);
+  });
+});
+
+test("the log calls a deletion a deletion", async () => {
+  await simulation.lives({ replicas: 2 });
+  expect(simulation.log.join("\n")).toContain("Secret x-kvorum-member-2 is deleted");
+});
