@@ -1,5 +1,10 @@
-# Namespaces whose clusters are looked after. Empty: all of them, with a ClusterRole. Otherwise a Role in each.
-watchNamespaces: []
+# Namespaces whose clusters are looked after. They have to exist. The operator gets a Role in each, which opens all its Secrets.
+watchNamespaces: [default]
+# All namespaces instead, with a ClusterRole: the operator can then read every Secret of the Kubernetes cluster.
+watchAllNamespaces: false
+# With watchNamespaces, on Kubernetes 1.30 and newer: warn whoever applies an object of Kvorum in another namespace, and refuse to
+# delete a namespace while it is in the list. Turn it off where several operators share the namespaces among them.
+admissionPolicies: true
 
 # Leave the user and group ids of all pods to OpenShift. helm install detects it; helm template has to be told.
 openShift: false

@@ -10,7 +10,7 @@ import { waitUntil } from "../support/wait-until.ts";
 /**
  * `npm run chart`: the Helm chart. `helm lint` has nothing to say; what `helm template` prints is taken by a real API
  * server in a server-side dry run, for the default values and for each that changes what is printed; values that cannot
- * be meant are refused by name; every example is taken.
+ * be meant are refused by name; every example is taken; the admission policies say what they should.
  */
 const CHART = join(repositoryRoot, "charts/kvorum");
 const EXAMPLES = join(CHART, "examples");
@@ -21,7 +21,13 @@ const KUBERNETES = "1.34.0";
 
 /** Values, and a line that must be in what they make. */
 const TAKEN: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
-  ["the default values", [], /kind: ClusterRoleBinding\n/],
+  ["the default values", [], /^(?![^]*kind: ClusterRoleBinding\n)[^]*--watch-namespaces=default\n/],
+  [
+    "all namespaces",
+    ["watchAllNamespaces=true"],
+    /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/,
+  ],
+  ["no admission policies", ["admissionPolicies=false"], /^(?![^]*Admission)/],
   [
     "namespaces to watch",
     [`watchNamespaces={${WATCHED.join(",")}}`],
@@ -55,6 +61,7 @@ const REFUSED: readonly (readonly [values: string, named: string])[] = [
   ["replica=3", "replica"],
   ["replicas=-1", "replicas"],
   ["watchNamespaces=team-a", "watchNamespaces"],
+  ["watchNamespaces=null", "watchNamespaces"],
   ["image.pullPolicy=Sometimes", "pullPolicy"],
   ["logLevel=loud", "logLevel"],
   ["podMonitor.enable=true", "enable"],
@@ -99,10 +106,11 @@ await verdicts.conclude(async () => {
   try {
     await prepare(server);
     for (const [title, values, expected] of TAKEN) taken(server, title, values, expected);
-    for (const name of readdirSync(EXAMPLES)) {
+    for (const name of readdirSync(EXAMPLES).filter((each) => each.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
       verdicts.check(isDone, `the example ${name} is taken${isDone ? "" : `: ${text}`}`);
     }
+    await checkPolicies(server);
   } finally {
     await server.stop();
   }
@@ -129,6 +137,25 @@ function taken(server: BareApiServer, title: string, values: readonly string[], 
   const { isDone, text } = dryRun(server, ["-f", "-"], made.text);
   verdicts.check(isDone, `${title}: the API server takes it${isDone ? "" : `: ${text}`}`);
   verdicts.check(expected.test(made.text), `${title}: what is printed shows it`);
+}
+
+/** What users are told about namespaces that the operator looks after, and about the others. */
+async function checkPolicies(server: BareApiServer): Promise<void> {
+  const [watched = "", other = ""] = WATCHED;
+  server.kubectl(
+    ["apply", "--server-side", "--force-conflicts", "-f", "-"],
+    template([`watchNamespaces={${watched}}`]).text,
+  );
+  const create = (namespace: string) =>
+    dryRun(server, [`--namespace=${namespace}`, "-f", join(EXAMPLES, "cluster.yaml")]);
+  const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
+  await waitUntil("the policies count", () => !remove(watched).isDone || undefined);
+  const warning = `does not look after namespace ${other}: add it to watchNamespaces of Helm release kvorum`;
+  const { isDone, text } = create(other);
+  verdicts.check(isDone && text.includes(warning), "a cluster in another namespace is taken with a warning");
+  verdicts.check(!create(watched).text.includes("Warning"), "one in a namespace of the list is taken without");
+  verdicts.check(remove(watched).text.includes("take it out of watchNamespaces"), "that namespace cannot be deleted");
+  verdicts.check(remove(other).isDone, "another one can");
 }
 
 function template(values: readonly string[]): { readonly isDone: boolean; readonly text: string } {

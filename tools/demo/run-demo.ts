@@ -37,10 +37,10 @@ export async function tearDown(options: DemoOptions): Promise<void> {
     return;
   }
   const { kubectl, helm } = programsOf(options.context);
-  await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
+  await type(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", WAIT]);
   await type(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
   await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
-  await type(kubectl, ["delete", "crd", "--selector=", ...CRDS]);
+  await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
 }
 
 const CRDS = [
@@ -63,6 +63,8 @@ class Demo {
 
   async install(): Promise<void> {
     say("the operator, by its chart");
+    const namespace = `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: ${this.#namespace}\n  labels:\n    pod-security.kubernetes.io/enforce: restricted\n`;
+    await type(this.#target.kubectl, ["apply", "-f", "-"], { input: namespace });
     const { image, imageId, pullPolicy } = this.#target;
     const colon = image.lastIndexOf(":");
     await type(this.#target.helm, [
@@ -72,13 +74,12 @@ class Demo {
       "charts/kvorum",
       `--namespace=${OPERATOR_NAMESPACE}`,
       "--create-namespace",
+      `--set=watchNamespaces[0]=${this.#namespace}`,
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=${pullPolicy}`,
       ...(imageId === undefined ? [] : [`--set-string=podAnnotations.image-built=${imageId}`]),
       "--wait",
       WAIT,
     ]);
-    const namespace = `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: ${this.#namespace}\n  labels:\n    pod-security.kubernetes.io/enforce: restricted\n`;
-    await type(this.#target.kubectl, ["apply", "-f", "-"], { input: namespace });
   }
 
   async cluster(): Promise<void> {

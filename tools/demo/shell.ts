@@ -44,7 +44,8 @@ export async function type(
     env: { ...process.env, ...env },
     timeout: COMMAND_LIMIT_MS,
   });
-  child.stdin.end(input);
+  // A program that ends without reading it says why by its exit code.
+  child.stdin.on("error", () => {}).end(input);
   let output = "";
   let errors = "";
   child.stdout.on("data", (data: Buffer) => {

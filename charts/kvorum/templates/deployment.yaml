@@ -58,8 +58,8 @@ spec:
             {{- if $openShift }}
             - --assigned-user-ids=true
             {{- end }}
-            {{- with .Values.watchNamespaces }}
-            - --watch-namespaces={{ join "," . }}
+            {{- if not .Values.watchAllNamespaces }}
+            - --watch-namespaces={{ join "," .Values.watchNamespaces | required "name a namespace in watchNamespaces, or set watchAllNamespaces" }}
             {{- end }}
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}

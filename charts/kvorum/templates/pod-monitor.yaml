@@ -30,7 +30,7 @@ metadata:
     {{- end }}
 spec:
   namespaceSelector:
-    {{- if .Values.watchNamespaces }}
+    {{- if not .Values.watchAllNamespaces }}
     matchNames:
       {{- toYaml .Values.watchNamespaces | nindent 6 }}
     {{- else }}

@@ -1,7 +1,7 @@
 {{- if .Values.rbac.create }}
 {{- $name := include "kvorum.fullname" . }}
 {{- $account := include "kvorum.serviceAccount" . }}
-{{- if .Values.watchNamespaces }}
+{{- if not .Values.watchAllNamespaces }}
 {{- range .Values.watchNamespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -32,7 +32,7 @@ export class OperatorDeployment {
       "--create-namespace",
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=Never`,
       `--set-string=podAnnotations.installed-at=${new Date().toISOString()}`,
-      "--set=certManager.enabled=true",
+      "--set=certManager.enabled=true,watchAllNamespaces=true",
       "--set-json=extraEnv=[]",
     );
   }
@@ -40,7 +40,17 @@ export class OperatorDeployment {
   /** Restarts the operator so that it kills itself whenever it comes by that failpoint; without one, never. */
   async arm(failpoint: FailpointName | undefined): Promise<void> {
     const env = failpoint === undefined ? [] : [{ name: "KVORUM_FAILPOINTS", value: failpoint }];
-    await helm("--reuse-values", `--set-json=extraEnv=${JSON.stringify(env)}`);
+    await this.#change(`extraEnv=${JSON.stringify(env)}`);
+  }
+
+  /** Restarts the operator with rights in these namespaces alone; without a list, in all. */
+  watch(namespaces: readonly string[] | undefined): Promise<void> {
+    const named = namespaces ? `,watchNamespaces=${JSON.stringify(namespaces)}` : "";
+    return this.#change(`watchAllNamespaces=${String(!namespaces)}${named}`);
+  }
+
+  async #change(values: string): Promise<void> {
+    await helm("--reuse-values", `--set-json=${values}`);
     await waitUntil("one operator is left", async () => (await this.#pods()).length === 1 || undefined, {
       timeoutMs: HELM_LIMIT_MS,
       everyMs: 500,

@@ -47,6 +47,7 @@ test("a cluster in kind has a kubeconfig of its own, gets the image, serves the 
     "export KUBECONFIG",
     "docker build",
     "kind load",
+    "kubectl apply",
     "helm upgrade",
   ]);
   expect(first).toContain(`helm got --kube-context=kind-kvorum-demo and ${cache}/kvorum/kind-kubeconfig`);

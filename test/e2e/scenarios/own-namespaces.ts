@@ -1,0 +1,46 @@
+import { verified } from "../harness/backup-ends.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+
+const OPERATOR = "--as=system:serviceaccount:kvorum-system:kvorum";
+
+/** The chart as users install it: the operator has a Role in each namespace that is named, and no right anywhere else. */
+export const ownNamespaces: Scenario = {
+  id: "namespaces",
+  title: "an operator with rights in one namespace alone",
+  needsS3: true,
+  run: async (test) => {
+    await test.operator.watch([test.namespace]);
+    try {
+      await checkRights(test);
+      const cluster = await test.createCluster("x", { replicas: 3 });
+      await cluster.settled(3);
+      await test.applyKvorum("EtcdBackup", "b", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
+      test.check(true, `it makes a cluster, and a backup of revision ${String((await verified(test, "b")).revision)}`);
+      await cluster.scale(2);
+      test.check(true, `it takes a member away in ${await cluster.settled(2)}`);
+      await test.judgeAll();
+      const refusal = await test.refusal("delete", "namespace", test.namespace, "--dry-run=server");
+      test.check(
+        refusal?.includes("kubectl delete etcd --all") === true,
+        "the namespace cannot go before its clusters",
+      );
+      await test.kubectl("delete", "etcd", "--all", "--timeout=100s");
+    } finally {
+      await test.operator.watch(undefined);
+    }
+  },
+};
+
+async function checkRights(test: TestCase): Promise<void> {
+  const may = async (...what: readonly string[]): Promise<boolean> =>
+    (await test.refusal("auth", "can-i", OPERATOR, ...what)) === undefined;
+  test.check(await may("list", "secrets"), "it may read the Secrets of that namespace");
+  for (const [verb, resource] of [
+    ["get", "secrets"],
+    ["list", "secrets"],
+    ["create", "statefulsets"],
+    ["create", "jobs"],
+  ] as const)
+    test.check(!(await may(verb, resource, "--namespace=kube-system")), `it may not ${verb} ${resource} of another`);
+}
