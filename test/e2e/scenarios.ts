@@ -1,5 +1,6 @@
 import type { Scenario } from "./harness/scenario.ts";
 import { apiServerDown } from "./scenarios/api-server-down.ts";
+import { applications } from "./scenarios/applications.ts";
 import { backUpAndRestore } from "./scenarios/back-up-and-restore.ts";
 import { badImage } from "./scenarios/bad-image.ts";
 import { broughtCertificates } from "./scenarios/brought-certificates.ts";
@@ -26,6 +27,7 @@ import {
   killedWhileScalingDown,
   killedWhileScalingUp,
 } from "./scenarios/operator-killed.ts";
+import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
@@ -81,6 +83,8 @@ export const ALL: readonly Scenario[] = [
   issuer,
   broughtCertificates,
   users,
+  applications,
+  ownNamespaces,
   backUpAndRestore,
   killedDuringBackup,
   apiServerDown,

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { binFolder } from "../go-binaries.ts";
 import { importImages } from "./containerd-images.ts";
 import { buildImage, KVORUM_IMAGE, type ImageOptions } from "./image.ts";
-import { programImage, S3_GATEWAY_IMAGE } from "./program-image.ts";
+import { programImage } from "./program-image.ts";
 
 /*
  * The throwaway Kubernetes, for the demo and the end-to-end tests: all that they may use of this folder.
@@ -27,7 +27,13 @@ export async function loadImage(options: ImageOptions = {}): Promise<string> {
 }
 
 /** Gives the node the image of an S3 server over a folder (its program is `/versitygw`) and tells its name. */
-export async function loadS3Gateway(): Promise<string> {
-  await importImages(programImage("versitygw", S3_GATEWAY_IMAGE));
-  return S3_GATEWAY_IMAGE;
+export function loadS3Gateway(): Promise<string> {
+  return loadProgram("versitygw");
+}
+
+/** Gives the node an image that starts a static program of the cache, and tells its name. */
+export async function loadProgram(program: string): Promise<string> {
+  const image = `localhost/${program}:1`;
+  await importImages(programImage(program, image));
+  return image;
 }

@@ -8,8 +8,6 @@ import { imageFolder } from "./places.ts";
 /** The images that hold one static program each, by the program's name. */
 export const PAUSE_IMAGE = "localhost/pause:1";
 export const COREDNS_IMAGE = "localhost/coredns:1";
-/** An S3 server over a directory, for those who test backups. */
-export const S3_GATEWAY_IMAGE = "localhost/versitygw:1";
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 

@@ -2,7 +2,12 @@ import { spawn } from "node:child_process";
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { secretData } from "../../../operator/certificates/secret-data.ts";
+import { KeySpace } from "../../../server/client/key-space.ts";
+import { example } from "../../../tools/demo/manifests.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { mountedSecret } from "../../support/mounted-secret.ts";
+import { clientWith, securedMember } from "../../support/secured-member.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { InstalledPackage } from "./installed-package.ts";
@@ -29,7 +34,7 @@ function examplesIn(markdown: string): readonly { readonly isRun: boolean; reado
   }));
 }
 
-const TEXTS = ["server/client/README.md", "docs/client.md", "docs/applications.md"];
+const TEXTS = ["server/client/README.md", "docs/client.md"];
 const EXAMPLES = TEXTS.flatMap((path) => examplesIn(readFileSync(join(repositoryRoot, path), "utf8")));
 
 test("the package is what npm users expect, and nothing else of Kvorum", () => {
@@ -62,6 +67,16 @@ test.each(SERVERS)("every example runs against %s", async (server) => {
     installed.write(`run-${String(at)}.ts`, here);
     expect([text, installed.run(`run-${String(at)}.ts`)]).toEqual([text, expect.stringMatching(/\S/)]);
   }
+});
+
+test("the example of the chart writes with a connection Secret", async () => {
+  const { endpoint, secrets } = await securedMember();
+  const folder = mountedSecret({ ...secrets.Connection, ...secretData({ endpoints: endpoint }) });
+  installed.write("client.mjs", example("client.mjs").replaceAll("/etc/etcd", folder));
+  installed.run("client.mjs");
+  expect(await new KeySpace(clientWith(endpoint, secrets.Connection), "shop/").get("open")).toMatchObject({
+    text: "yes",
+  });
 });
 
 test.each(["source", "etcd"])(

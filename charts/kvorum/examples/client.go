@@ -1,0 +1,38 @@
+// A Go program that has a connection Secret mounted at /etc/etcd. The certificate is read for each connection, ca.crt once.
+package main
+
+import (
+	"context"
+	"log"
+	"os"
+	"time"
+
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+func main() {
+	endpoints, err := os.ReadFile("/etc/etcd/endpoints")
+	if err != nil {
+		log.Fatal(err)
+	}
+	files := transport.TLSInfo{
+		TrustedCAFile: "/etc/etcd/ca.crt",
+		CertFile:      "/etc/etcd/tls.crt",
+		KeyFile:       "/etc/etcd/tls.key",
+	}
+	tls, err := files.ClientConfig()
+	if err != nil {
+		log.Fatal(err)
+	}
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{string(endpoints)}, TLS: tls})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if _, err := client.Put(ctx, "shop/open", "yes"); err != nil {
+		log.Fatal(err)
+	}
+}

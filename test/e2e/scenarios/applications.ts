@@ -1,0 +1,70 @@
+import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import { example } from "../../../tools/demo/manifests.ts";
+import { etcdctlBinary, NEWER_ETCD } from "../../../tools/etcd-binaries.ts";
+import { goBinary } from "../../../tools/go-binaries.ts";
+import { loadProgram } from "../../../tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+
+const GO_EXAMPLE = "go-example";
+const RESTRICTED = {
+  runAsNonRoot: true,
+  allowPrivilegeEscalation: false,
+  capabilities: { drop: ["ALL"] },
+  seccompProfile: { type: "RuntimeDefault" },
+};
+
+/** etcd's own programs in pods, which know nothing but a mounted Secret: the cluster's, then a user's with authentication on. */
+export const applications: Scenario = {
+  id: "applications",
+  title: "etcdctl and the Go client with a mounted Secret",
+  run: async (test) => {
+    etcdctlBinary();
+    buildGoExample();
+    const [etcdctl, go] = [await loadProgram("etcdctl"), await loadProgram(GO_EXAMPLE)];
+    const tryWith = async (secret: string): Promise<void> => {
+      await runPod(test, { name: `go-${secret}`, secret, image: go, args: [] });
+      const args = ["get", "shop/open", "--print-value-only"];
+      const read = await runPod(test, { name: `etcdctl-${secret}`, secret, image: etcdctl, args });
+      test.check(read === "yes", `with the Secret ${secret} etcdctl reads what the Go example has written: ${read}`);
+      await runPod(test, { name: `delete-${secret}`, secret, image: etcdctl, args: ["del", "shop/open"] });
+    };
+    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
+    await cluster.settled(3);
+    await tryWith("x-connection");
+
+    cluster.observer.callWith(await test.certificate("x-kvorum-operator", "x-client"));
+    const permissions = [{ access: "ReadWrite", prefix: "shop/" }];
+    await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
+    await cluster.patch({ auth: { enabled: true } });
+    await cluster.until("authentication is on", ({ status }) => status?.auth?.enabled === true);
+    await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "--timeout=60s");
+    await tryWith("shop");
+  },
+};
+
+function buildGoExample(): void {
+  const sources = [join(repositoryRoot, "charts/kvorum/examples/client.go")];
+  const builds = [{ name: GO_EXAMPLE, path: ".", seconds: 40 }];
+  goBinary([{ name: GO_EXAMPLE, require: [`go.etcd.io/etcd/client/v3@${NEWER_ETCD}`], sources, builds }], GO_EXAMPLE);
+}
+
+interface Client {
+  readonly name: string;
+  readonly secret: string;
+  readonly image: string;
+  readonly args: readonly string[];
+}
+
+/** Runs the pod of the example `cluster-with-tls.yaml` with another program and Secret, and gives what it prints. */
+async function runPod(test: TestCase, { name, secret, image, args }: Client): Promise<string> {
+  const [, document] = parseAllDocuments(example("cluster-with-tls.yaml").replaceAll("secure-connection", secret));
+  const pod = document?.toJS() as { readonly spec: { readonly containers: readonly object[] } };
+  const program = { image, imagePullPolicy: "Never", command: undefined, args, securityContext: RESTRICTED };
+  const containers = pod.spec.containers.map((container) => ({ ...container, ...program }));
+  await test.apply({ ...pod, metadata: { name }, spec: { ...pod.spec, containers } });
+  await test.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", `pod/${name}`, "--timeout=60s");
+  return (await test.kubectl("logs", name)).trim();
+}
