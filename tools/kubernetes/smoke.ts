@@ -10,8 +10,10 @@ const NAMESPACE = "smoke";
 const USER = 65532;
 const POD_LIMIT_MS = 240_000;
 const GONE_LIMIT_MS = 120_000;
-/** The image has no shell. */
+/** The image has no shell and no npm, and the pod fails if it finds one. */
 const SCRIPT = `
+for (const program of ["sh", "bash", "npm", "npx"])
+  if (require("node:child_process").spawnSync(program, ["--version"]).error?.code !== "ENOENT") process.exit(1);
 require("node:child_process").execFileSync("etcd", ["--version"], { stdio: "inherit" });
 require("node:fs").writeFileSync("/data/file", "kept");
 `;
@@ -27,7 +29,7 @@ const STEPS: readonly (readonly [what: string, act: () => Promise<void>])[] = [
       image = await loadImage();
     },
   ],
-  ["a pod under the restricted profile runs our image and writes to its claim", runPod],
+  ["a pod under the restricted profile runs our image, finds no shell, and writes to its claim", runPod],
   ["its log has the version of etcd that it stands for", readLog],
   ["its data lies in a folder of its volume, for its group", findData],
   ["the folder goes with the claim", removeClaim],

@@ -62,9 +62,17 @@ export class AppendingClient {
     return last > first ? (this.#acknowledged.length * 1000) / (last - first) : 0;
   }
 
-  /** The longest time without an acknowledgement, of what was acknowledged from a moment on, in which this process ran. */
+  /**
+   * The longest time without an acknowledgement in which this process ran, from a moment on. A gap that had begun by then counts,
+   * and so does one that has not ended.
+   */
   longestGapMs(sinceMs = 0): number {
-    return longestGap(this.#acknowledged.filter(({ atMs }) => atMs >= sinceMs).map(({ awakeMs }) => awakeMs));
+    const from = Math.max(
+      0,
+      this.#acknowledged.findLastIndex(({ atMs }) => atMs < sinceMs),
+    );
+    const moments = this.#acknowledged.slice(from).map(({ awakeMs }) => awakeMs);
+    return longestGap(this.#isStopped ? moments : [...moments, this.#clock.nowMs()]);
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,15 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
+import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
+import {
+  certificateIn,
+  IN_OFFICE_SINCE,
+  secretData,
+  type SecretData,
+} from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
+import { CERTIFICATE_MS, DAY_MS } from "../../../operator/plan/certificate-life.ts";
+import { clusterCertificates } from "../../../operator/resources/cluster-certificates.ts";
 import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/wait-until.ts";
@@ -13,8 +22,9 @@ const GAP_MAX_MS = 2000;
 const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
 
 /**
- * The authority of a cluster is made anew, then the certificates of members and clients are, each while a member is away: nobody
- * is cut off, and no other pod restarts. That is what happens by itself in the course of years.
+ * The authority of a cluster is made anew, then the certificates of members and clients are, the former authority leaves, and
+ * certificates are renewed for their age, each while a member is away: nobody is cut off, and no other pod restarts. That is what
+ * happens by itself in the course of years, so the test sets dates in the Secrets back.
  */
 export const changeAuthority: Scenario = {
   id: "authority",
@@ -42,9 +52,7 @@ export const changeAuthority: Scenario = {
       cluster.observer.callWith(await certificate("x-kvorum-operator", 2));
       await test.kubectl("delete", "secret", "x-connection");
       const tls = await certificate("x-connection", 2);
-      await untilMembers(test, cluster, "trust the new authority", async (host) => {
-        return (await peerRequest(`https://${host}:2379/version`, { tls, timeoutMs: 5000 })).status === 200;
-      });
+      await untilMembers(test, cluster, "trust the new authority", (host) => isLetIn(host, tls));
     });
     await cluster.settled(3);
 
@@ -62,12 +70,63 @@ export const changeAuthority: Scenario = {
       });
     });
     await cluster.settled(3);
-    await checkOwnCertificates(test, cluster, await certificate("x-kvorum-operator", 2));
+
+    await cluster.without(2, async () => {
+      await test.kubectl("delete", "secret", "x-kvorum-backup");
+      const since = new Date(Date.now() - CERTIFICATE_MS - DAY_MS).toISOString();
+      await writeSecret(test, "x-kvorum-authority", secretData({ [IN_OFFICE_SINCE]: since }));
+      await cluster.until("the change is over", ({ status }) => status?.tls?.authorityChange === undefined);
+      const tls = await certificate("x-kvorum-operator", 1);
+      cluster.observer.callWith(tls);
+      await untilMembers(test, cluster, "refuse the former authority", async (host) => {
+        return (await isLetIn(host, tls)) && !(await isLetIn(host, { ...before, ca: tls.ca } as ClientTls));
+      });
+    });
+    await cluster.settled(3);
+    test.check(true, "the former authority has left, and members refuse its certificates");
+
+    await cluster.without(2, async () => renewByAge(test, cluster, await certificate("x-kvorum-operator", 1)));
+    await cluster.settled(3);
+    cluster.checkRate(WRITES_PER_SECOND);
+    await checkOwnCertificates(test, cluster, await certificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(gapMs <= GAP_MAX_MS, `the longest write gap was ${gapMs.toFixed(0)} ms`);
     test.check((await staying(cluster)) === stayers, "the two other pods are the same");
   },
 };
+
+/** Each member's Secret gets a certificate that has three quarters of its life behind it. */
+async function renewByAge(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
+  const authority = (await test.objects.secret("x-kvorum-authority"))?.data;
+  const nowMs = Date.now() - 0.75 * CERTIFICATE_MS;
+  const startMs = Date.now();
+  const members = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
+  const shownAt = async (host: string): Promise<string | undefined> => (await certificateAt(host, tls))?.serialNumber;
+  const aged: (string | undefined)[] = [];
+  for (const wanted of members.filter(({ purpose }) => purpose === "Members")) {
+    const data = await issueSecret(wanted, { authority, former: undefined, nowMs });
+    aged.push(
+      certificateIn(data)?.serialNumber,
+      certificateIn((await test.objects.secret(wanted.secret))?.data)?.serialNumber,
+    );
+    await writeSecret(test, wanted.secret, data);
+  }
+  await untilMembers(test, cluster, "show a renewed certificate", async (host) => {
+    return ![...aged, undefined].includes(await shownAt(host));
+  });
+  test.check(true, `certificates are renewed for their age, and in use after ${String(Date.now() - startMs)} ms`);
+}
+
+async function writeSecret(test: TestCase, name: string, data: SecretData): Promise<void> {
+  await test.kubectl("patch", "secret", name, "--type=merge", `--patch=${JSON.stringify({ data })}`);
+}
+
+function isLetIn(host: string, tls: ClientTls): Promise<boolean> {
+  return peerRequest(`https://${host}:2379/version`, { tls, timeoutMs: 5000 }).then(
+    ({ status }) => status === 200,
+    () => false,
+  );
+}
 
 /** Under each member's name, at both ports, only that member is believed. */
 async function checkOwnCertificates(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
@@ -112,11 +171,15 @@ function authoritiesIn({ ca }: ClientTls): number {
 }
 
 /** Who has signed the certificate that a member shows. */
-function issuerAt(
+async function issuerAt(host: string, tls: ClientTls, port?: number): Promise<string | undefined> {
+  return (await certificateAt(host, tls, port))?.issuer;
+}
+
+function certificateAt(
   host: string,
   { ca, cert, key, serverName = "" }: ClientTls,
   port = 2379,
-): Promise<string | undefined> {
+): Promise<X509Certificate | undefined> {
   return new Promise((resolve) => {
     const socket = connect({
       host,
@@ -127,7 +190,7 @@ function issuerAt(
       key: Buffer.from(key ?? []),
     });
     socket.once("secureConnect", () => {
-      resolve(new X509Certificate(socket.getPeerCertificate().raw).issuer);
+      resolve(new X509Certificate(socket.getPeerCertificate().raw));
       socket.destroy();
     });
     socket.once("error", () => resolve(undefined));

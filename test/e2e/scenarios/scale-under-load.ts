@@ -27,8 +27,7 @@ export const scaleUnderLoad: Scenario = {
       return !/x-kvorum-member-[1-4]/.test(secrets) || undefined;
     });
     const gapMs = cluster.observer.writer.longestGapMs();
-    const rate = cluster.observer.writer.perSecond;
-    test.check(rate >= WRITES_PER_SECOND * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
+    cluster.checkRate(WRITES_PER_SECOND);
     test.check(gapMs <= GAP_MAX_MS, `longest write gap of all: ${gapMs.toFixed(0)} ms`);
   },
 };

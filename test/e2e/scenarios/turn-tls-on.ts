@@ -48,6 +48,7 @@ export const turnTlsOn: Scenario = {
     await change(test, cluster, "Optional");
     cluster.observer.callWith(undefined);
     await change(test, cluster, "Disabled");
+    cluster.checkRate(WRITES_PER_SECOND);
 
     await cluster.patch({ tls: null });
     await cluster.settled(3);

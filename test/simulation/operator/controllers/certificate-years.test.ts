@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
 import {
@@ -6,7 +7,10 @@ import {
   trustedIn,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
+import { clusterSample } from "../../../../operator/controllers/cluster-sample.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
+import { Registry } from "../../../../operator/observability/registry.ts";
 import { clusterSecrets } from "../../../support/secured-member.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
@@ -128,4 +132,26 @@ test("a cluster that slept past every expiry date gets certificates by itself", 
   await simulation.lives({ paused: false, replicas: 3 });
   expect(acceptEachOther(secrets())).toBe(true);
   expect(simulation.cluster().status?.readyReplicas).toBe(3);
+});
+
+test("status and metric have the first certificate's end, and the chart's alert fires only if renewals stop", async () => {
+  const rule = readFileSync("charts/kvorum/templates/prometheus-rule.yaml", "utf8");
+  const [, metric = "", days = ""] = /expr: (\w+) - time\(\) < (\d+) \* 86400\n/.exec(rule) ?? [];
+  const fires = async (): Promise<boolean> => {
+    const endMs = Math.min(...secrets().map((data) => certificateIn(data)?.validToDate.getTime() ?? 0));
+    expect(Date.parse(simulation.cluster().status?.tls?.expiresAt ?? "")).toBe(endMs);
+    const registry = new Registry();
+    new ClusterMetrics(registry).set("ns", "x", clusterSample(simulation.cluster(), 0));
+    expect((await registry.text()).text).toContain(`${metric}{namespace="ns",cluster="x"} ${String(endMs / 1000)}\n`);
+    return endMs - simulation.clock.nowMs < Number(days) * DAY_MS;
+  };
+  await simulation.after(200);
+  await EVENTS.authority("next");
+  for (let months = 0; months < 8; months++) {
+    await simulation.after(30);
+    expect(await fires()).toBe(false);
+  }
+  await simulation.lives({ paused: true });
+  await simulation.after(340);
+  expect(await fires()).toBe(true);
 });
