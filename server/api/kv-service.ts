@@ -2,6 +2,7 @@ import { checkTxnPermitted } from "../apply/key-permissions.ts";
 import { isReadOnly } from "../apply/txn.ts";
 import type { Caller } from "../auth/caller.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import { readPoint } from "../mvcc/point-read.ts";
 import { readRange } from "../mvcc/range-answer.ts";
 import type { Node } from "../node/node.ts";
 import type {
@@ -116,7 +117,9 @@ async function observed<T>(answer: Promise<T>, observe: (isAnswered: boolean) =>
 
 function rangeNow(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
-  return node.read(answerOf(node, request), call);
+  // Also small answers wait for a client that does not take them.
+  const point = call.taker?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
+  return point ? completeHeader(node, point) : node.read(answerOf(node, request), call);
 }
 
 function* answerOf(node: Node, request: RangeRequest): Fetching<RangeResponse> {

@@ -1,3 +1,5 @@
+import { assert } from "../base/assert.ts";
+import { borrowBuffer } from "../base/lent-buffer.ts";
 import type { Slices } from "../base/slices.ts";
 import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type MemoryAllowance, type RecordCache } from "./fetching.ts";
 import { recordBytes } from "./key-version.ts";
@@ -6,12 +8,11 @@ import { decodeRecord } from "./record-codec.ts";
 import { recordsSize, WireAnswer, writeRecords } from "./wire-answer.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { encodeHeader } from "../proto/header-codec.ts";
-import { lengthDelimitedSize, varintSize, type WireWriter } from "../proto/wire.ts";
+import { headerSize, writeHeader } from "../proto/header-codec.ts";
+import { lengthDelimitedSize, varintSize, WireWriter } from "../proto/wire.ts";
 
 /** Records that lose their value between two pauses. */
 const SLICE_RECORDS = 2000;
-const EMPTY = new Uint8Array();
 const TAG = { header: 0x0a, kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
 /** The answer to a range. Its records are decoded only for those who look into `kvs`. */
@@ -22,7 +23,6 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   readonly count: bigint;
   readonly #frame: RangeFrame;
   #records: readonly Uint8Array[];
-  #headerBytes: Uint8Array = EMPTY;
   #kvs: KeyValue[] | undefined;
 
   /** The records in their order, none of them beyond the limit. */
@@ -41,23 +41,42 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
 
   *measure(): Slices<number> {
     if (this.#frame.strip) this.#records = yield* stripped(this.#records, this.#frame.strip);
-    if (this.header) this.#headerBytes = encodeHeader(this.header);
-    const headerSize = this.header ? lengthDelimitedSize(this.#headerBytes.length) : 0;
-    const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
-    return headerSize + recordsSize(this.#records) + counters;
+    return this.#size();
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    if (this.header) {
-      writer.byte(TAG.header);
-      writer.bytes(this.#headerBytes);
-    }
+    this.#writeHeader(writer);
     yield* writeRecords(writer, TAG.kvs, this.#records);
+    this.#writeCounters(writer);
+  }
+
+  /** One record needs no pauses, and so no generators (`point-read`). */
+  protected override encodeAtOnce(): Uint8Array {
+    if (this.#records.length > 1 || this.#frame.strip) return super.encodeAtOnce();
+    const writer = new WireWriter(borrowBuffer(this.#size()));
+    this.#writeHeader(writer);
+    for (const record of this.#records) writer.bytesField(TAG.kvs, record);
+    this.#writeCounters(writer);
+    assert(writer.position === writer.buffer.length, "an answer is as long as was computed");
+    return writer.buffer;
+  }
+
+  #size(): number {
+    const header = this.header ? lengthDelimitedSize(headerSize(this.header)) : 0;
+    const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
+    return header + recordsSize(this.#records) + counters;
+  }
+
+  #writeHeader(writer: WireWriter): void {
+    if (!this.header) return;
+    writer.byte(TAG.header);
+    writer.varint(headerSize(this.header));
+    writeHeader(writer, this.header);
+  }
+
+  #writeCounters(writer: WireWriter): void {
     writer.flagField(TAG.more, this.more);
-    if (this.count !== 0n) {
-      writer.byte(TAG.count);
-      writer.varint(this.#frame.count);
-    }
+    writer.numberField(TAG.count, this.count);
   }
 
   #decoded(): KeyValue[] {

@@ -22,12 +22,16 @@ export abstract class WireAnswer {
 
   /** The message on the wire. It belongs to the caller, who may give it back (`base/lent-buffer`): the next one gets another. */
   takeWire(): Uint8Array {
-    const wire = this.#wire ?? atOnce(this.#write(atOnce(this.measure())));
+    const wire = this.#wire ?? this.encodeAtOnce();
     this.#wire = undefined;
     return wire;
   }
 
-  /** Makes that with pauses, once there is room for it. */
+  protected encodeAtOnce(): Uint8Array {
+    return atOnce(this.#write(atOnce(this.measure())));
+  }
+
+  /** Makes the message with pauses, once there is room for it. */
   *encode(): Fetching<void> {
     const length = yield* this.measure();
     if (length >= LEAST_CLAIM_BYTES) yield length;

@@ -1,0 +1,29 @@
+import { byteString } from "../base/byte-string.ts";
+import type { RangeRequest } from "../proto/gen/rpc_pb.js";
+import { hasRevisionBounds } from "../proto/revision-bounds.ts";
+import { LEAST_CLAIM_BYTES, type RecordCache } from "./fetching.ts";
+import { RangeAnswer } from "./range-answer.ts";
+import type { RangeView } from "./range-plan.ts";
+import { revisionHeader } from "./response-header.ts";
+
+/** Leaves room for header and counters below what would have to be claimed. */
+const MAX_RECORD_BYTES = LEAST_CLAIM_BYTES - 128;
+
+/**
+ * The commonest read, the small value that one key has now, from memory, without the ten generators that a range of any size passes through: they make
+ * half of such a call's garbage. Undefined: this is no such read, and `readRange` answers it.
+ */
+export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeAnswer | undefined {
+  const { key, rangeEnd, revision, keysOnly, countOnly } = request;
+  if (rangeEnd.length > 0 || revision > 0n || keysOnly || countOnly || hasRevisionBounds(request)) return undefined;
+  const version = view.index.get(byteString(key))?.at(view.currentRevision);
+  const records: Uint8Array[] = [];
+  if (version && !version.isTombstone) {
+    const record = view.record(version);
+    if (!record || record.length > MAX_RECORD_BYTES) return undefined;
+    records.push(record);
+  }
+  view.noteRange();
+  const header = revisionHeader(view.currentRevision);
+  return new RangeAnswer({ header, count: records.length, strip: undefined, more: false, arrange: undefined }, records);
+}
