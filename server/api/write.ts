@@ -40,7 +40,8 @@ export async function writeAs<T extends ResponseMessage>(
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has an answer");
   const owed = new Owed(asker);
-  return completed(node, (await node.resolve(response, owed)) as T, owed);
+  const made = node.resolve(response, owed);
+  return completed(node, (made instanceof Promise ? await made : made) as T, owed);
 }
 
 /** Whoever has asked for what is done by now. */

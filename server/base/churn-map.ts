@@ -1,4 +1,4 @@
-/** Insertions after which the map is made anew. A copy costs at most a few times as many. */
+/** Insertions after which the map is made anew, and at least as many as a copy costs. */
 const RENEW_AFTER = 256;
 /** A larger map holds what lives long anyway, and would take too long to copy. */
 const MAX_RENEWED_SIZE = 2048;
@@ -27,7 +27,7 @@ export class ChurnMap<K, V> {
   }
 
   set(key: K, value: V): void {
-    if (++this.#insertions >= RENEW_AFTER) this.#renew();
+    if (++this.#insertions >= Math.max(RENEW_AFTER, this.#map.size)) this.#renew();
     this.#map.set(key, value);
   }
 

@@ -93,8 +93,15 @@ export class MessageReader {
   }
 }
 
-/** What stands before a message of so many bytes. */
+/** Those of small messages are made once: a typed array takes 200 bytes, however short it is. */
+const smallPrefixes = Array.from<Uint8Array | undefined>({ length: 1024 });
+
+/** What stands before a message of so many bytes. It may not be changed. */
 export function prefixOf(length: number): Uint8Array {
+  return length < smallPrefixes.length ? (smallPrefixes[length] ??= newPrefix(length)) : newPrefix(length);
+}
+
+function newPrefix(length: number): Uint8Array {
   const bytes = new Uint8Array(PREFIX_BYTES);
   bytes[1] = length >>> 24;
   bytes[2] = length >>> 16;

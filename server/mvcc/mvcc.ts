@@ -20,7 +20,7 @@ import { encodeRevision, rowKey } from "../backend/revision.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 import { TreeIndex } from "./tree-index.ts";
 import { ValueCache } from "./value-cache.ts";
-import { WriteTxn } from "./write-txn.ts";
+import { WriteTxn, type WriteTargets } from "./write-txn.ts";
 
 /** Keys that one slice of a keep set visits. */
 const SLICE_KEYS = 5000;
@@ -49,10 +49,10 @@ export interface MvccParts {
 export class Mvcc implements RangeView, RecordCache {
   readonly #buffer: WriteBuffer;
   readonly #sizes: SizeAccounting;
-  readonly #leases: KeyLeases;
   readonly #cache: ValueCache;
   readonly #hashes = new CompactionHashes();
   readonly #tallies: MvccTallies;
+  readonly #targets: WriteTargets;
   readonly compatibility: Compatibility;
   readonly index = new TreeIndex();
   #currentRevision: Revision = 1;
@@ -67,9 +67,9 @@ export class Mvcc implements RangeView, RecordCache {
     this.compatibility = compatibility;
     this.#buffer = buffer;
     this.#sizes = sizes;
-    this.#leases = leases;
     this.#cache = new ValueCache(cacheBytes);
     this.#tallies = tallies;
+    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, tallies };
   }
 
   get currentRevision(): Revision {
@@ -171,15 +171,7 @@ export class Mvcc implements RangeView, RecordCache {
 
   /** Starts a transaction; only one at a time. */
   beginWrite(): WriteTxn {
-    const targets = {
-      index: this.index,
-      buffer: this.#buffer,
-      cache: this.#cache,
-      sizes: this.#sizes,
-      leases: this.#leases,
-      tallies: this.#tallies,
-    };
-    return new WriteTxn(targets, this);
+    return new WriteTxn(this.#targets, this);
   }
 
   /**

@@ -50,6 +50,7 @@ export class TreeIndex implements HistoryIndex {
   /** The handle is good until a key comes to the index or leaves it. */
   get(key: ByteString): KeyIndex | undefined {
     if (key === this.#foundKey) return this.#found;
+    if (key === this.#missing?.key) return undefined;
     const block = this.#blockFor(key);
     const position = block.find(key);
     if (position >= 0) {

@@ -101,7 +101,7 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
-      this.#armSweep();
+      if (!this.#sweep) this.#armSweep();
       if (this.#queue.length === 1) this.#options.onQueued();
     });
   }
