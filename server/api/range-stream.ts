@@ -25,7 +25,7 @@ import { refuseIfCorrupt, refuseOnLearner } from "./refusals.ts";
 /** What two pieces take on their way: as records, and as messages. */
 const ROOM_BYTES = 4 * 1024 * 1024;
 
-/** How long a stream may keep a compaction waiting. */
+/** After this a stream gives way to a compaction: who takes a few bytes now and then would keep it waiting until the quota is full. */
 const MAX_HOLD_MS = 5 * 60 * 1000;
 
 type RangeCall = StreamCall<RangeRequest, RangeStreamResponse>;
