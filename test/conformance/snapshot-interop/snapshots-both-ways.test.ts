@@ -2,21 +2,23 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { answerOf, contentsOf } from "../../support/compared-answers.ts";
-import { etcdBinary, run, startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
+import { etcdBinary, run, startEtcd, startKvorum, startServer } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { goldenPath } from "../../support/golden.ts";
 import { kvorumTool } from "../../support/kvorum-tool.ts";
 import { RandomOperations } from "../../support/random-operations.ts";
+import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 /** Saves a snapshot with etcdctl and tells what the cluster held then. */
 async function fillAndSave(
   server: Awaited<ReturnType<typeof startEtcd>>,
   seed: number,
+  count = 1500,
 ): Promise<{ readonly file: string; readonly contents: unknown }> {
   const client = new Client({ endpoints: [server.endpoint] });
   const operations = new RandomOperations(seed);
-  for (let i = 0; i < 1500; i++) {
+  for (let i = 0; i < count; i++) {
     const { revision } = await answerOf(operations.next(), client);
     if (revision !== undefined) operations.observe(revision);
   }
@@ -72,6 +74,26 @@ test("a snapshot of etcd 3.7 becomes data of ours, which says 3.6", async () => 
   expect(kvorum.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
   const version: unknown = await (await fetch(`${kvorum.endpoint}/version`)).json();
   expect(version).toMatchObject({ etcdcluster: "3.6.0", storage: "3.6.0" });
+});
+
+async function start37(server: "source-3.7" | "etcd-3.7", dataDir: string): ReturnType<typeof startServer> {
+  const started = await startServer(serverBinary(server).command, dataDir, START);
+  const versions = async (): Promise<unknown> => (await fetch(`${started.endpoint}/version`)).json();
+  await expect.poll(versions).toMatchObject({ etcdcluster: "3.7.0", storage: "3.7.0" });
+  return started;
+}
+
+test("a snapshot of etcd 3.7 is 3.7 again in a member of 3.7, whose own snapshot etcd 3.7 serves", async () => {
+  const [ours, theirs] = [join(tempFolder(), "ours"), join(tempFolder(), "theirs")];
+  const golden = goldenPath("snapshots/etcd-3.7.db");
+  expect(kvorumTool("etcdutl", "snapshot", "restore", golden, "--data-dir", ours, ...RESTORE).status).toBe(0);
+  const kvorum = await start37("source-3.7", ours);
+  const { file, contents } = await fillAndSave(kvorum, 6, 200);
+  await kvorum.stop();
+  // The etcdutl of 3.6 leaves the version as it is, like that of 3.7.
+  expect(run(etcdBinary("etcdutl"), ["snapshot", "status", file, "-w", "json"])).toContain('"version":"3.7.0"');
+  run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", theirs, ...RESTORE]);
+  expect(await served(await start37("etcd-3.7", theirs))).toEqual(contents);
 });
 
 test("a bumped revision is the same after a restore by etcdutl and by ours", async () => {
