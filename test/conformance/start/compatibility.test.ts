@@ -108,7 +108,11 @@ async function lead(cluster: Cluster, member: ClusterMember): Promise<void> {
   await expect
     .poll(async () => (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID }))
     .toBeDefined();
-  for (const { client, name } of cluster.members) await expect.poll(() => client.put(name, member.name)).toBeDefined();
+  for (const { client, name } of cluster.members) {
+    await expect.poll(() => client.put(name, member.name)).toBeDefined();
+    // A leader of 3.7 answers a read when the counter in its heartbeats has come back.
+    await expect.poll(() => client.range({ key: bytes(name) })).toMatchObject({ count: 1n });
+  }
 }
 
 test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last member, and comes back by a downgrade", async () => {
@@ -118,10 +122,12 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const driver = new MembershipDriver(cluster);
-  const join = async (server: string): Promise<ClusterMember> => {
+  const join = async (server: string, sender: ClusterMember): Promise<ClusterMember> => {
+    await lead(cluster, sender);
     const member = await driver.add({ isLearner: true, binary: serverBinary(server) });
     onTestFinished(() => member.kill());
     await member.logged("applied snapshot");
+    expect((await cluster.leader()).name).toBe(sender.name);
     await driver.promote(member);
     return member;
   };
@@ -132,7 +138,8 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
     await first.ready();
   };
   await expectVersion(cluster.endpoints, "3.6.0");
-  const [older, newer] = [await join("etcd"), await join("etcd-3.7")];
+  const [older, newer] = [await join("etcd", first), await join("etcd-3.7", first)];
+  await driver.remove(await join("source", older));
   await restart("3.7");
   for (const member of cluster.members) await lead(cluster, member);
   expect((await hashAgreement(cluster.members)).isEqual).toBe(true);
@@ -140,7 +147,7 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
 
   await driver.remove(older);
   await expectVersion(cluster.endpoints, "3.7.0");
-  await join("source-3.7");
+  await join("source-3.7", newer);
   await expect(restart("3.6")).rejects.toThrow("--compatibility");
   await restart("3.7");
 
