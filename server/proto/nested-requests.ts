@@ -10,6 +10,7 @@ import { decodeRequest } from "./decode-request.ts";
 import { decodeHotEntry } from "./entry-codec.ts";
 import { rememberWire } from "./other-form.ts";
 import { plainly } from "./plainly.ts";
+import { withReadableTexts } from "./readable-texts.ts";
 import { readTxn } from "./txn-codec.ts";
 
 /** Messages within messages in a client's txn: two a level, and etcd's limit of operations lets 128 levels through. */
@@ -27,17 +28,19 @@ export function decodeTxn(bytes: Uint8Array): TxnRequest {
 
 /**
  * The request in an entry of the log. Where etcd 3.5 leads, some entries are a request of the 2.x API with nothing around it:
- * the cluster's first version, and members' names. It is told by its text, which is no message.
+ * the cluster's first version, and members' names. It is told by its text, which is no message. etcd 3.6 lets names in that are
+ * not UTF-8, and applies them: so must we.
  */
 export function decodeEntryRequest(data: Uint8Array): InternalRaftRequest {
   const hot = decodeHotEntry(data);
   if (hot) return hot;
   try {
     return fromBinary(InternalRaftRequestSchema, data, { recursionLimit: ENTRY_DEPTH });
-  } catch (error) {
+  } catch {
     const v2 = decodeBareRequest(data);
-    if (v2 === undefined) throw error;
-    return create(InternalRaftRequestSchema, { v2 });
+    if (v2 !== undefined) return create(InternalRaftRequestSchema, { v2 });
+    const readable = withReadableTexts(InternalRaftRequestSchema, data);
+    return fromBinary(InternalRaftRequestSchema, readable, { recursionLimit: ENTRY_DEPTH });
   }
 }
 

@@ -1,0 +1,38 @@
+import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
+import { expect, onTestFinished, test } from "vitest";
+import { Auth } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../support/cluster.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+test("a member goes on with etcd 3.6 when that has let names into the log that are not UTF-8", async () => {
+  const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];
+  const cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const etcd = cluster.member(0);
+  const driver = new MembershipDriver(cluster);
+  const ours = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });
+  await driver.promote(ours);
+  const raw = new GrpcClient(new URL(etcd.clientUrl).host, credentials.createInsecure());
+  onTestFinished(() => raw.close());
+  const send = (method: string, hex: string): Promise<unknown> =>
+    new Promise((resolve) => {
+      raw.makeUnaryRequest(`/etcdserverpb.Auth/${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
+    });
+  const expectAgreement = async (users: readonly string[]): Promise<void> => {
+    await etcd.client.put("after", "it");
+    expect((await ours.client.range({ key: bytes("after") }, 10_000)).count).toBe(1n);
+    const statuses = await Promise.all([etcd, ours].map(({ client }) => client.call(Auth.method.authStatus, {})));
+    expect(statuses[1]?.authRevision).toBe(statuses[0]?.authRevision);
+    expect((await ours.client.call(Auth.method.userList, {})).users).toEqual(users);
+  };
+  // The users ff and fe.
+  expect([await send("UserAdd", "0a01ff120161"), await send("UserAdd", "0a01fe120161")]).toEqual([null, null]);
+  await expectAgreement(["\uFFFDfe", "\uFFFDff"]);
+  await ours.stop();
+  await cluster.start();
+  await expect.poll(() => send("UserDelete", "0a01ff")).toBeNull();
+  await expectAgreement(["\uFFFDfe"]);
+});
