@@ -394,6 +394,15 @@ describe("txn", () => {
     expect(other.hashAll("everything")).toBe(m.hashAll("everything"));
   });
 
+  test("their revisions are checked there too, so that a txn fails on all members or on none", () => {
+    const future = { request: { case: "requestRange" as const, value: { key: bytes("a"), revision: 99n } } };
+    const request: RequestInit = { txn: { success: [putOp("a", "1"), future] } };
+    expect([m.apply(request, true).fault, m.apply(request, false).fault]).toEqual([
+      "future-revision",
+      "future-revision",
+    ]);
+  });
+
   test("a txn of ranges reads without the log", () => {
     m.put("a", "1");
     const request = create(TxnRequestSchema, {

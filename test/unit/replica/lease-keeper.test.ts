@@ -9,6 +9,8 @@ import { MEMBER_ITSELF, type Asker } from "../../../server/replica/proposals.ts"
 import type { Command } from "../../../server/replica/command.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
 import type { PeerCalls } from "../../../server/ports/network.ts";
+import { statusOf } from "../../../server/rpc/fault-status.ts";
+import { Code } from "../../../server/rpc/status.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { TestMachine } from "../../support/test-machine.ts";
 
@@ -113,6 +115,19 @@ test("a follower asks the leader to renew", async () => {
   lead(setup, OTHER);
   expect(await setup.keeper.renew(7n, MEMBER_ITSELF)).toBe(42);
   expect(asked).toEqual([[["http://other:2380"], 7n]]);
+});
+
+test("a renewal that is cancelled on its way to the leader ends in the words of etcd 3.7", async () => {
+  const asker = { ...MEMBER_ITSELF, isCancelled: false };
+  const setup = setUp({
+    renewLease: async () => {
+      asker.isCancelled = true;
+      throw new PeerCallError("connection refused");
+    },
+  });
+  lead(setup, OTHER);
+  const status = await setup.keeper.renew(7n, asker).catch(statusOf);
+  expect(status).toEqual({ code: Code.CANCELED, message: "etcdserver: request canceled" });
 });
 
 test("a leader that cannot be reached is asked again until the request times out", async () => {

@@ -32,6 +32,8 @@ test.each([
   ["http://vm:1", "http://127.0.0.1:1", true],
   ["http://VM:1", "http://localhost:1", true],
   ["http://six:1", "http://[::1]:1", true],
+  ["http://[::0001]:1", "http://[::1]:1", true],
+  ["http://[::0001]:1", "http://[::1]:2", false],
   ["http://vm:1", "http://127.0.0.1:2", false],
   ["http://vm:1", "https://127.0.0.1:1", false],
   ["http://vm:1/a", "http://127.0.0.1:1/b", false],

@@ -2,6 +2,8 @@ import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { decodeEntryRequest } from "../../../server/proto/nested-requests.ts";
+import { EntryType } from "../../../server/proto/raft-message.ts";
 import { readSnapshotMarkers, readWal, type WalItem } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
 import { goldenFile, goldenPath } from "../../support/golden.ts";
@@ -28,6 +30,20 @@ test.each([
   expect(asGoContents(contents)).toEqual(golden);
   expect(snapshots.length).toBeGreaterThan(0);
   await wal.close();
+});
+
+// Written by etcd 3.7.4 alone, which was given a and b.
+test("a log of etcd 3.7 is read, whose normal entries have no type", async () => {
+  const from = { index: 0, term: 0 };
+  const { wal, entries, hardState } = await Wal.open(nodeDisk, copyOf("wal/member-3.7"), { from });
+  await wal.close();
+  expect(hardState).toEqual({ term: 2, vote: 0x8e9e05c52164694dn, commit: 6 });
+  expect(entries.map(({ type, term, index }) => [type, term, index])).toEqual([
+    [EntryType.ConfChange, 1, 1],
+    ...[2, 3, 4, 5, 6].map((index) => [EntryType.Normal, 2, index]),
+  ]);
+  const keys = entries.slice(-2).map(({ data }) => new TextDecoder().decode(decodeEntryRequest(data!).put?.key));
+  expect(keys).toEqual(["a", "b"]);
 });
 
 test("the markers of valid snapshots are those that etcd finds", async () => {

@@ -1,0 +1,56 @@
+import { expect, test } from "vitest";
+import { hexId } from "../../../server/base/ids.ts";
+import { decodeMessage } from "../../../server/proto/raft-codec.ts";
+import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
+import { MessageDecoder, MsgAppDecoder } from "../../../server/transport/message-codec.ts";
+import { goldenFile } from "../../support/golden.ts";
+import { text } from "../../support/test-machine.ts";
+
+const [LEADER, FOLLOWER] = [0x50b750077bf907ebn, 0x148f5c4ef6513c91n];
+
+function recordedOn(channel: string): readonly { readonly bytes: Uint8Array; readonly fields: string }[] {
+  const rows = text(goldenFile("peer-3.7.txt"))
+    .split("\n")
+    .map((line) => line.split(" | "));
+  return rows
+    .filter(([name]) => name === channel)
+    .map(([, digits = "", fields = ""]) => ({ bytes: new Uint8Array(Buffer.from(digits, "hex")), fields }));
+}
+
+const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("hex");
+
+function present(fields: Readonly<Record<string, string | number | undefined>>): string {
+  return Object.entries(fields)
+    .flatMap(([name, value]) => (value ? [`${name}=${String(value)}`] : []))
+    .join(" ");
+}
+
+/** As the recording has them. */
+function fieldsOf({ type, to, from, term, logTerm, index, entries, commit, context }: Message): string {
+  const name = Object.entries(MessageType).find(([, value]) => value === type)?.[0];
+  const entry = entries.map((each) => `{${present({ Term: each.term, Index: each.index, Data: hex(each.data) })}}`);
+  const ids = { to: hexId(to), from: hexId(from) };
+  return present({ type: name, ...ids, term, logTerm, index, entry: entry.join(), commit, context: hex(context) });
+}
+
+test("frames of etcd 3.7, which leaves zero fields out, are read, and its link heartbeat is passed over", () => {
+  const frames = recordedOn("message");
+  const decoder = new MessageDecoder();
+  const read = frames.flatMap(({ bytes }) => decoder.push(bytes)).map(fieldsOf);
+  expect(read).toEqual(frames.slice(1).map(({ fields }) => fields));
+  expect(read).toHaveLength(12);
+});
+
+test.each(recordedOn("pipeline"))("so is what it posts (%#)", ({ bytes, fields }) => {
+  expect(fieldsOf(decodeMessage(bytes))).toBe(fields);
+});
+
+test("and its stream of appends", () => {
+  const decoder = new MsgAppDecoder({ local: FOLLOWER, remote: LEADER });
+  const append = { type: MessageType.App, to: FOLLOWER, from: LEADER, term: 2 };
+  expect(recordedOn("msgapp").flatMap(({ bytes }) => decoder.push(bytes))).toMatchObject([
+    { ...append, logTerm: 1, index: 2, commit: 2, entries: [{ type: EntryType.Normal, term: 2, index: 3 }] },
+    { ...append, logTerm: 2, index: 3, commit: 3, entries: [{ type: EntryType.Normal, term: 2, index: 4 }] },
+    { ...append, logTerm: 2, index: 4, commit: 5, entries: [] },
+  ]);
+});
