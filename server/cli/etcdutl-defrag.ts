@@ -3,6 +3,7 @@ import { ALL_BUCKETS, bucketKey, PRIVATE, PRIVATE_ROWS } from "../backend/bucket
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, explain } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
+import { lockWaitMs } from "./lock-wait.ts";
 import { withStoppedMember } from "./stopped-member.ts";
 import { toolLog } from "./tool-log.ts";
 
@@ -17,10 +18,11 @@ export function addDefragCommand(program: Command): void {
 The store is compacted in place, and the size that counts for the quota becomes the size of what is there. Keys,
 revisions and hashes stay what they are. A running member is defragmented by 'etcdctl defrag', without a stop.`,
     )
-    .action(async (flags: { readonly dataDir?: string }) => {
+    .action(async (flags: { readonly dataDir?: string }, command: Command) => {
       const { dataDir } = requireFlags(flags, { dataDir: "data-dir" });
+      const waitMs = lockWaitMs(command);
       try {
-        await defragment(dataDir);
+        await defragment(dataDir, waitMs);
       } catch (error) {
         const explained = explain(error);
         if (explained === undefined) throw error;
@@ -30,9 +32,9 @@ revisions and hashes stay what they are. A running member is defragmented by 'et
     });
 }
 
-async function defragment(dataDir: string): Promise<void> {
+async function defragment(dataDir: string, waitMs: number): Promise<void> {
   const instead = 'to defragment it without a stop use "etcdctl defrag"';
-  await withStoppedMember(dataDir, instead, async ({ folder, store }) => {
+  await withStoppedMember(dataDir, { waitMs, instead }, async ({ folder, store }) => {
     const startMs = performance.now();
     const before = await store.sizeOnDisk();
     toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": before });

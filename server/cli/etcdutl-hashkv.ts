@@ -5,6 +5,7 @@ import { exactlyOne } from "./cobra-arguments.ts";
 import { CommandError } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
 import { hashKvOfFile } from "./hash-kv-of-file.ts";
+import { lockWaitMs } from "./lock-wait.ts";
 import { resultPrinter, type Result } from "./result-printer.ts";
 
 /** `etcdutl hashkv`: the hash by which members are compared, of a file. */
@@ -26,7 +27,7 @@ Of a member's data dir it hashes what is in its store: entries that are only in 
       const file = exactlyOne(command.args);
       const format: { writeOut: string } = command.optsWithGlobals();
       const print = resultPrinter(format.writeOut);
-      process.stdout.write(print(hashResult(await hashKvOfFile(file, revision))));
+      process.stdout.write(print(hashResult(await hashKvOfFile(file, revision, lockWaitMs(command)))));
     });
 }
 

@@ -3,9 +3,16 @@ import { STORAGE_VERSION_SINCE, isBefore, minorText, type MinorVersion } from ".
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
 import { subcommand } from "./command-line.ts";
+import { lockWaitMs } from "./lock-wait.ts";
 import { migrateStorageVersion } from "./migrate-storage-version.ts";
 
 const OLDEST: MinorVersion = { major: 3, minor: 5 };
+
+interface MigrateFlags {
+  readonly dataDir?: string;
+  readonly targetVersion?: string;
+  readonly force?: boolean;
+}
 
 /** `etcdutl migrate`: changes which release's snapshots a member's data stand for. */
 export function addMigrateCommand(program: Command): void {
@@ -22,10 +29,11 @@ told by its absence. That is all that differs between them, in etcd and here, an
 what a member makes of its data afterwards is a snapshot of that release. How Kvorum lays its files out has a version of
 its own, which a member checks and brings up by itself when it starts.`,
     )
-    .action(async (flags: { readonly dataDir?: string; readonly targetVersion?: string; readonly force?: boolean }) => {
+    .action(async (flags: MigrateFlags, command: Command) => {
       const names = { dataDir: "data-dir", targetVersion: "target-version" } as const;
       const { dataDir, targetVersion } = requireFlags(flags, names);
-      await migrateStorageVersion({ dataDir, target: parseTarget(targetVersion), isForced: flags.force ?? false });
+      const [target, waitMs] = [parseTarget(targetVersion), lockWaitMs(command)];
+      await migrateStorageVersion({ dataDir, target, isForced: flags.force ?? false, waitMs });
     });
 }
 

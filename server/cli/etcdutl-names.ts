@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 
 /** Flags of the whole tool that take a value, which must not be read as a command's name. */
-const VALUE_FLAGS = new Set(["-w", "--write-out"]);
+const VALUE_FLAGS = new Set(["-w", "--write-out", "--timeout"]);
 
 /** What etcd's tools take for a command: `help x` for `x --help`, and a beginning of a name that only one has. */
 export function withWholeNames(program: Command, args: readonly string[]): readonly string[] {

@@ -14,6 +14,7 @@ import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../volume/res
 import { sameUrlsByAddress } from "../volume/same-urls.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
 import { onlyArgument, parseCount, subcommand } from "./command-line.ts";
+import { lockWaitMs } from "./lock-wait.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { toolLog, toolLogger } from "./tool-log.ts";
 
@@ -72,7 +73,7 @@ Clients that watched the old cluster should be told that history is gone: --bump
 puts the revision beyond all that the old cluster can have reached, and lets their watches end with "compacted".`,
     )
     .action(async (_file: unknown, flags: RestoreFlags, command: Command) => {
-      await restore(onlyArgument(command.args, "snapshot restore"), flags);
+      await restore(onlyArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
     });
 }
 
@@ -80,7 +81,7 @@ const STORE_ALONE =
   "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are in its log alone. If it has " +
   "its log, start a copy of the data dir with --force-new-cluster where it reaches no other member, and save a snapshot of that";
 
-async function restore(file: string, flags: RestoreFlags): Promise<void> {
+async function restore(file: string, flags: RestoreFlags, waitMs: number): Promise<void> {
   const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");
   parseCount(flags.initialMemoryMapSize, "initial-memory-map-size");
   if (bumpRevision > 0 !== (flags.markCompacted ?? false)) {
@@ -97,7 +98,7 @@ async function restore(file: string, flags: RestoreFlags): Promise<void> {
   const target = { ...places, cluster, bumpRevision };
   if (await isFolder(file)) {
     const instead = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
-    await withStoppedMember(file, instead, ({ store }) => restoreStore(target, store, file));
+    await withStoppedMember(file, { waitMs, instead }, ({ store }) => restoreStore(target, store, file));
     toolLog("warn", STORE_ALONE, { path: file });
   } else {
     // So that the reason is said in etcd's words: it looks for the hash before it looks at anything else.

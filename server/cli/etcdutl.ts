@@ -28,6 +28,7 @@ export function etcdutlCommand(): Command {
   const program = toolCommand("etcdutl")
     .description("Works on snapshot files and on the data dirs of stopped members.")
     .option("-w, --write-out <format>", "how results are printed: simple, table, json or fields", "simple")
+    .option("--timeout <duration>", "how long to wait for a data dir that a member holds; 0: for ever", "10s")
     .addHelpText(
       "after",
       `

@@ -24,9 +24,9 @@ const SLICE_BYTES = 1024 * 1024;
  * HashKV at a revision (0: the last one) of a snapshot file, of etcd's or ours, or of a stopped member's data dir: the
  * number that the members' HashKV call gives. Holds the index of all keys in memory, as a member does.
  */
-export async function hashKvOfFile(path: string, revision: Revision): Promise<HashKvResult> {
+export async function hashKvOfFile(path: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
-  if (await isFolder(path)) return hashOfMember(path, revision);
+  if (await isFolder(path)) return hashOfMember(path, revision, waitMs);
   const file = await nodeDisk.open(path, "read");
   try {
     if (!(await BboltReader.isDatabase(file))) throw new CommandError("invalid database");
@@ -56,9 +56,9 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
   return hash.result();
 }
 
-function hashOfMember(dataDir: string, revision: Revision): Promise<HashKvResult> {
+function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   const instead = 'stop it first, or ask it with "etcdctl endpoint hashkv"';
-  return withStoppedMember(dataDir, instead, async ({ store }) => {
+  return withStoppedMember(dataDir, { waitMs, instead }, async ({ store }) => {
     const machine = emptyMachine();
     await loadStore(store, machine);
     const hash = hasherAt(machine, revision);

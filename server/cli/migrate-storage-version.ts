@@ -25,11 +25,13 @@ export interface Migration {
   readonly dataDir: string;
   readonly target: MinorVersion;
   readonly isForced: boolean;
+  /** For a member that still runs. */
+  readonly waitMs: number;
 }
 
 /** Brings the storage version of a stopped member's data to the target, by the steps that etcd knows. */
-export async function migrateStorageVersion({ dataDir, target, isForced }: Migration): Promise<void> {
-  await withStoppedMember(dataDir, "stop it first", async ({ folder, store }) => {
+export async function migrateStorageVersion({ dataDir, target, isForced, waitMs }: Migration): Promise<void> {
+  await withStoppedMember(dataDir, { waitMs, instead: "stop it first" }, async ({ folder, store }) => {
     const current = await detectVersion(store);
     if (minorText(current) === minorText(target)) {
       toolLog("info", "storage version up-to-date", { "storage-version": minorText(current) });

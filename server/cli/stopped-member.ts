@@ -1,9 +1,11 @@
 import { join } from "node:path";
 import type { Store } from "../backend/store.ts";
 import { openLeveldownStore } from "../host/leveldown-store.ts";
+import { nodeClock } from "../host/node-clock.ts";
 import { nodeDisk } from "../host/node-disk.ts";
 import { dataFolder, newestStoreFolder, prepareDataFolder, type DataFolder } from "../volume/data-folder.ts";
 import { DiskError } from "../ports/disk-error.ts";
+import { pause } from "../ports/pause.ts";
 import { CommandError } from "./command-error.ts";
 
 /** What there is of a member that does not run. */
@@ -12,18 +14,28 @@ export interface StoppedMember {
   readonly store: Store;
 }
 
+/** What to do about a member that runs. */
+export interface WhileInUse {
+  /** How long its end is waited for. */
+  readonly waitMs: number;
+  /** The advice after that. */
+  readonly instead: string;
+}
+
+const RETRY_MS = 50;
+
 /**
  * Works on the data dir of a member that is stopped, under the lock that a member holds while it runs: so neither can
- * begin while the other is there. `instead` says what to do while a member runs.
+ * begin while the other is there.
  */
 export async function withStoppedMember<T>(
   dataDir: string,
-  instead: string,
+  whileInUse: WhileInUse,
   work: (member: StoppedMember) => Promise<T>,
 ): Promise<T> {
   const folder = dataFolder(dataDir, undefined);
   await checkIsOurs(folder);
-  const lock = await lockOf(folder, instead);
+  const lock = await lockOf(folder, whileInUse);
   try {
     await prepareDataFolder(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
@@ -60,11 +72,16 @@ async function checkIsOurs({ root, member }: DataFolder): Promise<void> {
   );
 }
 
-async function lockOf({ root }: DataFolder, instead: string): ReturnType<typeof nodeDisk.lock> {
-  try {
-    return await nodeDisk.lock(join(root, "lock"));
-  } catch (error) {
-    if (!(error instanceof DiskError) || !error.message.endsWith("held by another process")) throw error;
-    throw new CommandError(`data dir ${root} is in use by a running member: ${instead}`, 1, { cause: error });
+async function lockOf({ root }: DataFolder, { waitMs, instead }: WhileInUse): ReturnType<typeof nodeDisk.lock> {
+  const untilMs = nodeClock.monotonicMs() + waitMs;
+  for (;;) {
+    try {
+      return await nodeDisk.lock(join(root, "lock"));
+    } catch (error) {
+      if (!(error instanceof DiskError) || !error.message.endsWith("held by another process")) throw error;
+      if (nodeClock.monotonicMs() >= untilMs)
+        throw new CommandError(`data dir ${root} is in use by a running member: ${instead}`, 1, { cause: error });
+    }
+    await pause(nodeClock, RETRY_MS);
   }
 }

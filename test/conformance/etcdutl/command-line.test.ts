@@ -62,7 +62,9 @@ test.each([
   const own = ours(...args, "--help");
   expect(own.status).toBe(0);
   const global = args.length === 0 ? [] : ["write-out"];
-  expect([...flagsOf(own.stdout), ...global].toSorted()).toEqual(flagsOf(theirs(...args, "--help").stdout));
+  const of37 = args.length === 0 ? ["timeout"] : [];
+  const expected = [...flagsOf(theirs(...args, "--help").stdout), ...of37];
+  expect([...flagsOf(own.stdout), ...global].toSorted()).toEqual(expected.toSorted());
   expect(ours("help", ...args).stdout).toBe(own.stdout);
 });
 

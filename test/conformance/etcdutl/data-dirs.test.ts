@@ -1,4 +1,7 @@
-import { expect, test } from "vitest";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { startEtcd, startKvorum } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -52,15 +55,29 @@ test("defrag and migrate refuse the data dir of a running member with one line, 
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
   const inUse = `data dir ${dataDir} is in use by a running member`;
-  expect(ours("defrag", "--data-dir", dataDir)).toMatchObject({
+  expect(ours("--timeout", "1ms", "defrag", "--data-dir", dataDir)).toMatchObject({
     status: 1,
     error: `Error: Failed to defragment etcd data[${dataDir}] (${inUse}: to defragment it without a stop use "etcdctl defrag")`,
   });
-  expect(ours("migrate", "--data-dir", dataDir, "--target-version", "3.5")).toMatchObject({
+  expect(ours("migrate", "--data-dir", dataDir, "--target-version", "3.5", "--timeout=1ms")).toMatchObject({
     status: 1,
     error: `Error: ${inUse}: stop it first`,
   });
   expect(member.etcdctl("put", "still", "there").trim()).toBe("OK");
+});
+
+test("a command waits for a member that ends within its timeout", async () => {
+  const dataDir = tempFolder();
+  const member = await startKvorum(dataDir);
+  const main = join(import.meta.dirname, "../../../server/cli/etcdutl-main.ts");
+  const tool = spawn(process.execPath, [main, "defrag", "--data-dir", dataDir, "--timeout=0"], { stdio: "ignore" });
+  onTestFinished(() => void tool.kill());
+  const ended = once(tool, "exit");
+  // Begun later, so the first has found the lock taken by then.
+  expect(ours("defrag", "--data-dir", dataDir, "--timeout=500ms").error).toContain("in use");
+  expect(tool.exitCode).toBeNull();
+  await member.stop();
+  expect(await ended).toEqual([0, null]);
 });
 
 test("a data dir of etcd's is refused by name", async () => {

@@ -74,7 +74,7 @@ test("of a stopped member's data dir it is the hash that the member gives at tha
   const dataDir = tempFolder();
   const server = await startKvorum(dataDir);
   await withHistory(server, 12);
-  const running = ours("hashkv", dataDir);
+  const running = ours("hashkv", dataDir, "--timeout=1ms");
   expect(running).toMatchObject({ status: 1 });
   expect(running.error).toBe(
     `Error: data dir ${dataDir} is in use by a running member: stop it first, or ask it with "etcdctl endpoint hashkv"`,
