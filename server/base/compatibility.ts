@@ -21,6 +21,8 @@ export interface Compatibility {
   /** The most streams at a time that a port with TLS for both calls and HTTP offers. */
   readonly maxTlsStreams: number;
   readonly removedFlags: RegExp | undefined;
+  /** Of which only one may be given, as a refusal names them. */
+  readonly bootstrapFlags: string;
   readonly unknownGates: readonly string[];
   /** Whether the path of a Unix socket may be advertised to clients. */
   readonly advertisesSockets: boolean;
@@ -42,6 +44,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     unreadableText: "unexpected EOF",
     maxTlsStreams: 2 ** 32 - 1,
     removedFlags: undefined,
+    bootstrapFlags: '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
     unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
     advertisesSockets: false,
     hasLatencyMetrics: false,
@@ -57,6 +60,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     unreadableText: "proto: cannot parse invalid wire-format data",
     maxTlsStreams: 2 ** 31 - 1,
     removedFlags: /^(?:experimental-|discovery$|discovery-proxy$)/,
+    bootstrapFlags: '"initial-cluster", "discovery-endpoints" or "discovery-srv"',
     unknownGates: [],
     advertisesSockets: true,
     hasLatencyMetrics: true,

@@ -72,10 +72,7 @@ export function flawOfDiscovery(settings: Settings): string | undefined {
   const listed = settings.isGiven("initial-cluster") && settings.textOf("initial-cluster") !== "";
   const asked = [settings.get("discovery") !== "", settings.get("discovery-srv") !== "", endpoints.length > 0];
   if ([listed, ...asked].filter(Boolean).length > 1) {
-    return (
-      "multiple discovery or bootstrap flags are set. " +
-      'Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'
-    );
+    return `multiple discovery or bootstrap flags are set. Choose one of ${settings.compatibility.bootstrapFlags}`;
   }
   if (settings.get("discovery-proxy") !== "" && (endpoints.length > 0 || V3_ONLY.some((name) => settings.get(name)))) {
     return (

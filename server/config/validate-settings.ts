@@ -10,6 +10,7 @@ import { tlsVersion } from "./tls-version.ts";
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
 const CONNECTION_THREADS_MAX = 64;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
+const FORMS_WITH_SOCKETS = 'in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
 
 /** What makes the settings impossible, in etcd's sentences and in its order; nothing if they are sound. */
 export function invalidityOf(settings: Settings, { isFromFlags }: { isFromFlags: boolean }): string | undefined {
@@ -70,7 +71,8 @@ function advertisedUrls(settings: Settings): string | undefined {
       .map(flawOfAddress)
       .filter((flaw) => flaw !== undefined);
     const list = JSON.stringify(urls.map((url) => url.text).join(","));
-    if (flaws.length > 0) return `--${flag} ${list} must be "host:port" (${flaws[0]})`;
+    const forms = takesSockets ? FORMS_WITH_SOCKETS : '"host:port"';
+    if (flaws.length > 0) return `--${flag} ${list} must be ${forms} (${flaws[0]})`;
   }
   return undefined;
 }

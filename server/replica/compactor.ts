@@ -118,7 +118,7 @@ export class Compactor {
     logger.info("finished scheduled compaction", {
       "compact-revision": job.revision,
       took: `${(clock.monotonicMs() - startMs).toFixed(1)}ms`,
-      "deleted-rows": deleted,
+      "number-of-keys-compacted": deleted,
       hash: hash?.hash,
       "current-db-size-bytes": machine.sizes.dbSize,
       "current-db-size-in-use-bytes": machine.sizes.dbSizeInUse,

@@ -28,6 +28,32 @@ test.each([
   expect([load("3.6", flag), load("3.7", flag)]).toMatchObject([older, newer]);
 });
 
+// The words of etcd 3.6.16 and 3.7.4.
+test.each([
+  [
+    ["--initial-cluster=default=http://localhost:2380", "--discovery-srv=a"],
+    'Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
+    'Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
+  ],
+  [
+    ["--advertise-client-urls=http://:1"],
+    '"http://:1" must be "host:port" (unexpected empty host (http://:1))',
+    '"http://:1" must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host (http://:1))',
+  ],
+])("%j is refused in the words of each release", (flags, ...words) => {
+  const loaded = ["3.6", "3.7"].map((release) =>
+    loadConfig({ args: [`--compatibility=${release}`, ...flags], env: {}, readFile: () => "" }),
+  );
+  expect(loaded).toMatchObject(words.map((each) => ({ message: expect.stringContaining(each) })));
+});
+
+test("a removed flag in a configuration file is ignored", () => {
+  const readFile = (): string => "experimental-initial-corrupt-check: true";
+  expect(loadConfig({ args: ["--config-file=f"], env: {}, readFile })).toMatchObject({
+    config: { featureGates: { InitialCorruptCheck: false } },
+  });
+});
+
 test("3.7 has 25 flags less", () => {
   const loaded = ALL_FLAGS.map((flag) => load("3.7", `--${flag.name}=${flag.default}`));
   expect(loaded.filter((each) => each.kind === "refused" && each.message.includes("not defined"))).toHaveLength(25);

@@ -1,0 +1,70 @@
+import { connect, constants } from "node:http2";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { expect, onTestFinished, test } from "vitest";
+import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { metricFamilies } from "../../support/metric-families.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+/** The series of a family that have these labels and have counted something, by one more label. */
+async function counted({ clientUrl }: ClusterMember, family: string, by: string, wanted = {}): Promise<object> {
+  const { samples = [] } = metricFamilies(await (await fetch(`${clientUrl}/metrics`)).text()).get(family) ?? {};
+  const found = samples.filter(
+    ({ name, labels, value }) =>
+      value > 0 &&
+      [family, `${family}_count`].includes(name) &&
+      Object.entries(wanted).every(([label, text]) => labels[label] === text),
+  );
+  return Object.fromEntries(found.map(({ labels, value }) => [labels[by] ?? "", value]));
+}
+
+/** Renews lease 9 once and cancels the stream. */
+async function cancelKeepAlive({ clientUrl }: ClusterMember, headers: object): Promise<void> {
+  const session = connect(clientUrl);
+  onTestFinished(() => session.destroy());
+  const path = "/etcdserverpb.Lease/LeaseKeepAlive";
+  const grpc = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
+  const cancel = new AbortController();
+  const stream = session.request({ ...grpc, ...headers }, { signal: cancel.signal });
+  stream.write(Buffer.from("00000000020809", "hex"));
+  await once(stream, "data");
+  cancel.abort();
+  await once(stream, "error");
+  expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
+}
+
+test.each(["etcd-3.7", "source-3.7"])("%s counts, logs and names things as etcd 3.7 does", async (server) => {
+  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const member = cluster.member(0);
+  const { client } = member;
+  const handled = (method: string, by: string): Promise<object> =>
+    counted(member, "grpc_server_handled_total", by, { grpc_method: method });
+
+  await client.call(Lease.method.leaseGrant, { ID: 9n, TTL: 100n });
+  for (const headers of [{}, { hasleader: "true" }]) await cancelKeepAlive(member, headers);
+  await expect.poll(() => handled("LeaseKeepAlive", "grpc_code"), { timeout: 10_000 }).toEqual({ Canceled: 2 });
+
+  for (const value of ["1", "2", "3"]) await client.put("a", value);
+  await client.call(KV.method.compact, { revision: 4n, physical: true });
+  await member.logged("finished scheduled compaction");
+  expect(readFileSync(member.logPath, "utf8")).toContain('"number-of-keys-compacted":2,');
+
+  for await (const { rangeResponse } of client.stream(KV.method.rangeStream, { key: bytes("a") }))
+    expect(rangeResponse?.count).toBe(1n);
+  await expect.poll(() => handled("RangeStream", "grpc_type")).toEqual({ server_stream: 1 });
+  expect(await counted(member, "etcd_server_client_requests_total", "type")).toMatchObject({ stream: 3 });
+  expect(await counted(member, "etcd_server_range_duration_seconds", "success")).toEqual({ true: 1 });
+  const durations = await counted(member, "etcd_server_request_duration_seconds", "type");
+  expect(durations).toMatchObject({ Put: 3, LeaseGrant: 1, Compaction: 1 });
+  expect(Object.keys(durations).filter((type) => type.startsWith("Range"))).toEqual([]);
+  expect((await fetch(`${member.clientUrl}/v3/kv/rangestream`, { method: "POST", body: "{}" })).status).toBe(404);
+
+  await expect.poll(async () => (await client.status()).storageVersion).toBe("3.7.0");
+  const versions = new Set<string>();
+  for await (const { version } of client.stream(Maintenance.method.snapshot, {})) versions.add(version);
+  expect([...versions]).toEqual(["3.7.0"]);
+});
