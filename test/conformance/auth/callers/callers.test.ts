@@ -18,6 +18,11 @@ import { serviceMethods } from "./service-methods.ts";
 /** RECORD=1 writes it anew. */
 const TABLE = join(import.meta.dirname, "callers.txt");
 
+const NEW_IN_3_7: Deliberate = {
+  request: /^\/etcdserverpb\.KV\/RangeStream/,
+  reason: "RangeStream came with etcd 3.7.",
+};
+
 const DELIBERATE: readonly Deliberate[] = [
   {
     request: /^\/kvorum\.|^GET \/kvorum\//,
@@ -28,10 +33,7 @@ const DELIBERATE: readonly Deliberate[] = [
     caller: "silent",
     reason: "Silent: etcd takes whoever sends no Accept header for the user whom its own certificate names.",
   },
-  {
-    request: /^\/etcdserverpb\.KV\/RangeStream/,
-    reason: "RangeStream came with etcd 3.7.",
-  },
+  NEW_IN_3_7,
   {
     request: /^POST \/members\/promote\//,
     reason: "Promote: a follower passes on what root has asked of it; etcd's leader refuses that while auth is on.",
@@ -64,7 +66,7 @@ test("there is a request for each method of each service", async () => {
   expect(asked.size).toBeGreaterThan(50);
 });
 
-async function startAsked(binary: "etcd" | "source", caFile: string, member: CertificateFiles, root: CertificateFiles) {
+async function startAsked(binary: string, caFile: string, member: CertificateFiles, root: CertificateFiles) {
   const [port] = await freePorts(1);
   const metricsUrl = `http://127.0.0.1:${String(port)}`;
   const cluster = await Cluster.create({
@@ -87,7 +89,8 @@ async function startAsked(binary: "etcd" | "source", caFile: string, member: Cer
   return server;
 }
 
-test("every caller gets etcd's answer from every method and page, and the table says which", async () => {
+/** What each of these servers answers to the same callers. */
+async function answersOfEach(...binaries: readonly string[]): Promise<(readonly Answers[])[]> {
   const folder = tempFolder();
   const authority = await TestAuthority.make(folder, "own");
   const stranger = await TestAuthority.make(folder, "stranger");
@@ -101,7 +104,7 @@ test("every caller gets etcd's answer from every method and page, and the table 
   const silent: Caller = { name: "silent", certificate: certificateOf("unnamed"), isSilent: true };
   const overJson = [...some("unnamed", "root", "root's token", "reader's token", "bad token"), silent];
 
-  const answersOf = async (binary: "etcd" | "source"): Promise<readonly Answers[]> => {
+  const answersOf = async (binary: string): Promise<readonly Answers[]> => {
     const server = await startAsked(binary, authority.caFile, member, certificateOf("root"));
     return [
       await askMethods(server, [...holders, ...tokens]),
@@ -109,9 +112,19 @@ test("every caller gets etcd's answer from every method and page, and the table 
       ...(await askPages(server, some("nobody", "foreign", "member", "unnamed", "reader", "root"))),
     ];
   };
-  const [theirs, ours] = await Promise.all([answersOf("etcd"), answersOf("source")]);
+  return Promise.all(binaries.map(answersOf));
+}
+
+test("every caller gets etcd's answer from every method and page, and the table says which", async () => {
+  const [theirs = [], ours = []] = await answersOfEach("etcd", "source");
   expect(differences(theirs, ours, DELIBERATE)).toEqual([]);
   const text = `${HEAD}\n${answersText(ours)}\n`;
   if (process.env["RECORD"] === "1") writeFileSync(TABLE, text);
   expect(text).toBe(readFileSync(TABLE, "utf8"));
+});
+
+test("so it is beside etcd 3.7, with RangeStream too", async () => {
+  const [theirs = [], ours = []] = await answersOfEach("etcd-3.7", "source-3.7");
+  const deliberate = DELIBERATE.filter((each) => each !== NEW_IN_3_7);
+  expect(differences(theirs, ours, deliberate)).toEqual([]);
 });
