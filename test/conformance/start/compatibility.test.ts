@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, type Settings } from "node:http2";
-import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
+import { Client as GrpcClient, credentials, type ServiceError } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
+import type { Compatibility } from "../../../server/base/compatibility.ts";
 import { Client } from "../../../server/client/client.ts";
 import {
   AlarmRequest_AlarmAction,
@@ -17,6 +18,7 @@ import { answerOf } from "../../support/compared-answers.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
+import type { FlagRow } from "../../support/flag-row.ts";
 import { hashAgreement } from "../../support/hash-agreement.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -43,11 +45,15 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
     }),
   "down to 3.5": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.5" }),
   "down to 3.6": ({ maintenance }) => maintenance.downgrade({ action: Action.VALIDATE, version: "3.6" }),
-  status: async ({ maintenance }) => {
+  versions: async ({ maintenance }) => {
+    const { version, storageVersion } = await maintenance.status({});
+    return { version, storageVersion };
+  },
+  alarms: async ({ maintenance }) => {
     await maintenance.alarm({ action: AlarmRequest_AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE });
-    const { version, storageVersion, errors } = await maintenance.status({});
+    const { errors } = await maintenance.status({});
     // Go's protobuf library doubles blanks at random.
-    return { version, storageVersion, errors: errors.map((text) => text.replace("  ", " ")) };
+    return { errors: errors.map((text) => text.replace("  ", " ")) };
   },
   "auth status of nobody": async ({ auth }) => {
     await auth.userAdd({ name: "root", options: { noPassword: true } });
@@ -56,6 +62,27 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
     return auth.authStatus({});
   },
 };
+
+/** The answer that shows each difference; the compiler refuses one without. Streams with TLS have the last test. */
+const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | "maxTlsStreams">, string>> = {
+  version: "versions",
+  release: "down to 3.6",
+  keysOnlyHasLease: "keys only",
+  txnPutMisses: "neither key nor lease",
+  authStatusNeedsRoot: "auth status of nobody",
+  alarmSuffix: "alarms",
+  unreadableText: "no message",
+  hasLatencyMetrics: "etcd_server_request_duration_seconds",
+  hasV2StoreMetrics: "etcd_debugging_store_writes_total",
+};
+
+function refusalOf(endpoint: string, method: string, hex: string): Promise<ServiceError | null> {
+  const client = new GrpcClient(new URL(endpoint).host, credentials.createInsecure());
+  onTestFinished(() => client.close());
+  return new Promise((resolve) => {
+    client.makeUnaryRequest(`/etcdserverpb.${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
+  });
+}
 
 async function versionsAt(url: string): Promise<unknown> {
   return (await fetch(`${url}/version`)).json();
@@ -74,6 +101,12 @@ async function answersOf(server: string, version: string): Promise<readonly stri
   const answers = [JSON.stringify(await versionsAt(endpoint))];
   for (const [name, make] of Object.entries(CALLS))
     answers.push(`${name}: ${(await answerOf({ name, make }, client)).text}`);
+  const refusal = await refusalOf(endpoint, "KV/Range", "ffffff");
+  // Some builds of that library write a blank that does not break.
+  answers.push(`no message: ${String(refusal?.details.replace("\u00A0", " "))}`);
+  const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+  for (const family of [SHOWN_BY.hasLatencyMetrics, SHOWN_BY.hasV2StoreMetrics])
+    answers.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
   return answers;
 }
 
@@ -86,7 +119,9 @@ test("where etcd 3.6 and 3.7 differ, a member answers as the one that it stands 
   ]);
   expect(ourOlder).toEqual(older);
   expect(ourNewer).toEqual(newer);
-  expect(newer.filter((answer) => !older.includes(answer))).toHaveLength(8);
+  const changed = newer.filter((answer) => !older.includes(answer)).map((answer) => answer.split(":")[0]);
+  expect(changed).toEqual(expect.arrayContaining(Object.values(SHOWN_BY)));
+  expect(changed).toHaveLength(12);
 });
 
 test.each([
@@ -95,11 +130,7 @@ test.each([
   ["Cluster/MemberAdd", "0a01ff", "string field contains invalid UTF-8"],
 ])("%s refuses the bytes %s in the words of etcd 3.7", async (method, hex, words) => {
   const { endpoint } = await startServer(serverBinary("source-3.7").command, tempFolder());
-  const client = new GrpcClient(new URL(endpoint).host, credentials.createInsecure());
-  onTestFinished(() => client.close());
-  const error = await new Promise((resolve) => {
-    client.makeUnaryRequest(`/etcdserverpb.${method}`, (text) => Buffer.from(text, "hex"), String, hex, resolve);
-  });
+  const error = await refusalOf(endpoint, method, hex);
   expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${words}` });
 });
 
@@ -150,6 +181,8 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 rises to 3.7 with its last memb
   await join("source-3.7", newer);
   await expect(restart("3.6")).rejects.toThrow("--compatibility");
   await restart("3.7");
+  const metrics = await (await fetch(`${first.clientUrl}/metrics`)).text();
+  expect(metrics).toContain('etcd_cluster_version{cluster_version="3.7"} 1');
 
   await newer.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);
   await expectVersion(cluster.endpoints, "3.6.0");

@@ -1,55 +1,60 @@
 import { expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { ALL_FLAGS } from "../../../server/config/options.ts";
+import type { FlagRow } from "../../support/flag-row.ts";
 
-function load(release: string, flag: string, env: Record<string, string> = {}) {
-  return loadConfig({ args: [`--compatibility=${release}`, flag], env, readFile: () => "" });
+function load(release: string, flags: string, env: Record<string, string> = {}) {
+  return loadConfig({ args: [`--compatibility=${release}`, ...flags.split(" ")], env, readFile: () => "" });
 }
 
 const RUNS = { kind: "run" };
 const USAGE = { kind: "refused", exitCode: 2 };
 
-test.each([
-  ["--version", { version: "3.6.16" }, { version: "3.7.4" }],
-  [
-    "--experimental-initial-corrupt-check",
-    RUNS,
-    { ...USAGE, message: expect.stringContaining("use --feature-gates=") },
+function saying(words: string): object {
+  return { kind: "refused", message: expect.stringContaining(words) };
+}
+
+type Case = readonly [flags: string, older: object, newer: object];
+
+/** The compiler refuses a difference without a case. */
+const BY_ROW: Readonly<Record<FlagRow, Case>> = {
+  removedFlags: ["--experimental-initial-corrupt-check", RUNS, { ...USAGE, ...saying("use --feature-gates=") }],
+  bootstrapFlags: [
+    "--initial-cluster=default=http://localhost:2380 --discovery-srv=a",
+    saying('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
+    saying('Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"'),
   ],
-  ["--feature-gates=PriorityRequest=true", USAGE, { config: { featureGates: { PriorityRequest: true } } }],
+  unknownGates: [
+    "--feature-gates=PriorityRequest=true",
+    USAGE,
+    { config: { featureGates: { PriorityRequest: true } } },
+  ],
+  advertisesSockets: ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
+};
+
+test.each<Case>([
+  ...Object.values(BY_ROW),
+  ["--version", { version: "3.6.16" }, { version: "3.7.4" }],
   [
     "--name=default",
     { config: { featureGates: { FastLeaseKeepAlive: false } } },
     { config: { featureGates: { FastLeaseKeepAlive: true } } },
   ],
-  ["--advertise-client-urls=unix:///run/etcd.sock", { kind: "refused" }, RUNS],
+  [
+    "--advertise-client-urls=http://:1",
+    saying('must be "host:port" (unexpected empty host'),
+    saying(
+      'must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host',
+    ),
+  ],
   ["--compatibility=3.5", USAGE, USAGE],
-])("%s as 3.6 and as 3.7", (flag, older, newer) => {
-  expect([load("3.6", flag), load("3.7", flag)]).toMatchObject([older, newer]);
-});
-
-// The words of etcd 3.6.16 and 3.7.4.
-test.each([
-  [
-    ["--initial-cluster=default=http://localhost:2380", "--discovery-srv=a"],
-    'Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
-    'Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
-  ],
-  [
-    ["--advertise-client-urls=http://:1"],
-    '"http://:1" must be "host:port" (unexpected empty host (http://:1))',
-    '"http://:1" must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (unexpected empty host (http://:1))',
-  ],
-])("%j is refused in the words of each release", (flags, ...words) => {
-  const loaded = ["3.6", "3.7"].map((release) =>
-    loadConfig({ args: [`--compatibility=${release}`, ...flags], env: {}, readFile: () => "" }),
-  );
-  expect(loaded).toMatchObject(words.map((each) => ({ message: expect.stringContaining(each) })));
+])("%s as 3.6 and as 3.7", (flags, older, newer) => {
+  expect([load("3.6", flags), load("3.7", flags)]).toMatchObject([older, newer]);
 });
 
 test("a removed flag in a configuration file is ignored", () => {
-  const readFile = (): string => "experimental-initial-corrupt-check: true";
-  expect(loadConfig({ args: ["--config-file=f"], env: {}, readFile })).toMatchObject({
+  const file = "experimental-initial-corrupt-check: true";
+  expect(loadConfig({ args: ["--config-file=f"], env: {}, readFile: () => file })).toMatchObject({
     config: { featureGates: { InitialCorruptCheck: false } },
   });
 });
