@@ -14,6 +14,7 @@ import {
 import { kvProxy } from "../../../server/proxy/kv-proxy.ts";
 import type { UpstreamKv } from "../../../server/proxy/upstream-kv.ts";
 import type { CallContext } from "../../../server/rpc/service.ts";
+import { Code } from "../../../server/rpc/status.ts";
 
 const KEY = Uint8Array.of(97);
 const CALL: CallContext = {
@@ -51,6 +52,12 @@ test("a second read comes from the cache, and hits and misses are counted", asyn
   const { asked, counts } = world();
   expect([await asked(), await asked()]).toEqual([1n, 1n]);
   expect([counts.hits, counts.misses, counts.keys]).toEqual([1, 1, 1]);
+});
+
+test("RangeStream is unimplemented as in etcd's proxy, so that clients go back to Range", () => {
+  expect(() => world().service.rangeStream(CALL as never)).toThrow(
+    expect.objectContaining({ code: Code.UNIMPLEMENTED }),
+  );
 });
 
 test("what was read while a change was on its way is not kept", async () => {
