@@ -24,12 +24,12 @@ export function hold({ cluster, latched }: Observation): Decision | undefined {
  * is not.
  */
 export function objectsFirst(observation: Observation, course: Decision): Decision {
-  const { latched, refusals } = observation;
-  const next = observation.objects.find((object) => isDue(observation, object));
+  const { latched } = observation;
+  const due = observation.objects.filter((object) => isDue(observation, object));
+  const [next] = due;
   if (!next) return withoutObjects(observation, course) ?? course;
   const step = stepFor(next);
-  const isKnown = next.state === "Unconfirmed" || refusals.some(({ key }) => key === refusalKey(step));
-  if (course.step.kind !== "None" || isKnown) return { ...course, step };
+  if (course.step.kind !== "None" || !due.some((object) => isNews(observation, object))) return { ...course, step };
   return {
     step,
     reason: "ApplyingObjects",
@@ -41,6 +41,12 @@ export function objectsFirst(observation: Observation, course: Decision): Decisi
 function isDue(observation: Observation, object: ClusterObject): boolean {
   if (object.state === "AsWanted" || isHeldBack(observation, stepFor(object))) return false;
   return object.kind !== "StatefulSet" || upgradeAfter(observation) === undefined;
+}
+
+/** Whether the status has to tell of it. What is refused is told as that. */
+function isNews({ refusals }: Observation, object: ClusterObject): boolean {
+  if (object.state === "Unconfirmed") return false;
+  return !refusals.some(({ key }) => key === refusalKey(stepFor(object)));
 }
 
 function stepFor({ kind, name }: ClusterObject): ApplyObject {

@@ -45,3 +45,10 @@ test("the log calls a deletion a deletion", async () => {
   await simulation.lives({ replicas: 2 });
   expect(simulation.log.join("\n")).toContain("Secret x-kvorum-member-2 is deleted");
 });
+
+test("a new operator does not call a cluster ready whose objects it has yet to change", async () => {
+  await simulation.upgrade(simulation.platform.image);
+  const values = followReady();
+  await simulation.lives({ server: { snapshotCount: 20_000 } });
+  expect(values).toEqual([false, true]);
+});
