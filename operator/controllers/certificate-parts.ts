@@ -30,8 +30,11 @@ export function certificateState(
     return isTaken && !endsSoon(secret.data, world.clock.unixMs()) ? "AsWanted" : "Different";
   }
   const authority = certificateData(world, cluster, "Authority");
-  const judged = judgeCertificate(secret.data, wanted, { authority, nowMs: world.clock.unixMs() });
-  return judged?.isWellInformed === true && judged.flaw === undefined ? "AsWanted" : "Different";
+  const nowMs = world.clock.unixMs();
+  const judged = judgeCertificate(secret.data, wanted, { authority, nowMs });
+  if (judged?.isWellInformed !== true) return "Different";
+  if (judged.flaw === undefined) return "AsWanted";
+  return judged.renewalMs <= nowMs && nowMs < judged.expiryMs ? "Aging" : "Different";
 }
 
 /** Makes a certificate, or makes it anew, with a key of its own. */

@@ -45,7 +45,7 @@ function isDue(observation: Observation, object: ClusterObject): boolean {
 
 /** Whether the status has to tell of it. What is refused is told as that. */
 function isNews({ refusals }: Observation, object: ClusterObject): boolean {
-  if (object.state === "Unconfirmed") return false;
+  if (object.state === "Unconfirmed" || object.state === "Aging") return false;
   return !refusals.some(({ key }) => key === refusalKey(stepFor(object)));
 }
 

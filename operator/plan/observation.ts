@@ -150,8 +150,9 @@ export interface ClusterObject {
   /**
    * Missing: there is none that belongs to the cluster. Unwanted: there is one, and there should be none. Unconfirmed: it
    * looks as it should, but this operator has not applied it yet, and may have to take away what an older one wrote.
+   * Aging: a certificate that is to be renewed, and still valid.
    */
-  readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed";
+  readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed" | "Aging";
   /** Of a Secret: so many pods can be made without it. */
   readonly podsWithout?: number;
 }

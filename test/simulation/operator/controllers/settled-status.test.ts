@@ -52,3 +52,14 @@ test("a new operator does not call a cluster ready whose objects it has yet to c
   await simulation.lives({ server: { snapshotCount: 20_000 } });
   expect(values).toEqual([false, true]);
 });
+
+test.each([
+  [250, [true]],
+  [400, [true, false, true]],
+])("a renewal takes Ready back only if the certificates have expired: after %i days", async (days, wanted) => {
+  const before = simulation.dataOf("x-connection")["tls.crt"];
+  const values = followReady();
+  await simulation.after(days);
+  expect(simulation.dataOf("x-connection")["tls.crt"]).not.toBe(before);
+  expect(values).toEqual(wanted);
+});
