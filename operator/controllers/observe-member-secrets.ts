@@ -90,13 +90,15 @@ function layoutState(world: Caches, cluster: EtcdCluster, { statefulSet, pods, c
     ...[...pods, ...kept].map(({ ordinal }) => ordinal),
     ...members.flatMap(({ name }) => ordinalOfPod(metadata.name, name) ?? []),
   ];
+  // The rows of the status go with the pods, the number of voters stays.
+  const counts = [spec.replicas, statefulSet?.spec?.replicas ?? 0, status?.voters ?? 0];
   const shared = certificateSecret(world, cluster, "Members");
   return {
     template: secretLayoutOf(statefulSet?.spec?.template),
     pods: pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? (secretLayoutOf(pod) ?? []) : [])),
     canFallBack: !statefulSet && shared !== undefined && shared.metadata.deletionTimestamp === undefined,
     canSign: canSign(world, cluster),
-    size: Math.max(1, spec.replicas, statefulSet?.spec?.replicas ?? 0, ...ordinals.map((ordinal) => ordinal + 1)),
+    size: Math.max(1, ...counts, ...ordinals.map((ordinal) => ordinal + 1)),
   };
 }
 

@@ -63,3 +63,13 @@ test.each([
   expect(simulation.dataOf("x-connection")["tls.crt"]).not.toBe(before);
   expect(values).toEqual(wanted);
 });
+
+test("a member that loses its claim as the cluster falls asleep keeps its Secret, and Ready stays", async () => {
+  const before = simulation.dataOf("x-kvorum-member-2");
+  simulation.pace = 20;
+  simulation.objects.delete("claims", "data-x-2");
+  const values = followReady();
+  await simulation.lives({ replicas: 0 });
+  expect(values).toEqual([false, true]);
+  expect(simulation.dataOf("x-kvorum-member-2")).toEqual(before);
+});
