@@ -91,7 +91,11 @@ function refusal({ user, cluster, isReserved, rival }: UserObservation): UserSte
 function accountStep({ user, cluster, wanted, account, hasSecret }: UserObservation): UserStep | undefined {
   if (account === "AsWanted" || !cluster) return undefined;
   const wasReady = isSettled(user);
-  if ("trouble" in account) return wasReady ? { kind: "LookAgain" } : wait("ClusterUnavailable", account.trouble);
+  if ("trouble" in account) {
+    // It takes no member to sign a certificate, and a cluster may sleep for longer than one lasts.
+    if (!hasSecret && wasReady && isLatched(user, cluster)) return { kind: "WriteSecret", isSettled: false };
+    return wasReady ? { kind: "LookAgain" } : wait("ClusterUnavailable", account.trouble);
+  }
   const name = userName(user);
   if (!isLatched(user, cluster)) {
     // A cluster that was restored has the users of before, who have the operator's roles, perhaps of an EtcdUser of another name.

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { certificateIn } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { PLAIN } from "../../../support/operator-objects.ts";
+import { etcdUser, PLAIN } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster, SITUATIONS } from "./situations.ts";
 
@@ -94,5 +95,25 @@ describe("spec.auth", () => {
     expect(simulation.cluster().status?.tls?.mode).toBe("Optional");
     await simulation.lives({ auth: { enabled: false } });
     expect([isOn(), simulation.cluster().status?.tls?.mode]).toEqual([false, "Disabled"]);
+  });
+});
+
+describe("the Secret of a user whose cluster sleeps", () => {
+  beforeEach(async () => {
+    await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, auth: { enabled: true } });
+    simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
+    await simulation.lives();
+    await simulation.lives({ replicas: 0 });
+  });
+
+  test("is renewed", async () => {
+    await simulation.after(400);
+    expect(certificateIn(simulation.dataOf("shop"))?.validToDate.getTime()).toBeGreaterThan(simulation.clock.nowMs);
+  });
+
+  test("is made anew", async () => {
+    simulation.objects.delete("secrets", "shop");
+    await simulation.after(1);
+    expect(simulation.objects.find("secrets", "shop")).toBeDefined();
   });
 });
