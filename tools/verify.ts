@@ -89,6 +89,8 @@ await runSteps([
   { name: "the idle operator", command: ["node", "test/integration/operator-idle.ts"] },
   { name: "end to end, all", command: ["node", "test/e2e/run.ts", "--all"] },
   { name: "end to end, all without TLS", command: ["node", "test/e2e/run.ts", "--all", "--plain"] },
+  { name: "the demo", command: ["node", "tools/demo.ts", "--on", "machine"] },
+  { name: "the demo's end", command: ["node", "tools/demo.ts", "--down", "--on", "machine"] },
   { name: "a full disk", command: ["node", "test/integration/full-disk.ts"] },
   { name: "bench", command: ["node", "test/bench/bench.ts"] },
 ]);
