@@ -22,8 +22,8 @@ const GAP_MAX_MS = 2000;
 const WAIT = { timeoutMs: 180_000, everyMs: 1000 } as const;
 
 /**
- * The authority of a cluster is made anew, then the certificates of members and clients are, the former authority leaves, and
- * certificates are renewed for their age, each while a member is away: nobody is cut off, and no other pod restarts. That is what
+ * The authority of a cluster is made anew, then the certificates of members and clients are, then they are renewed for their age
+ * and the former authority leaves, each while a member is away: nobody is cut off, and no other pod restarts. That is what
  * happens by itself in the course of years, so the test sets dates in the Secrets back.
  */
 export const changeAuthority: Scenario = {
@@ -72,21 +72,19 @@ export const changeAuthority: Scenario = {
     await cluster.settled(3);
 
     await cluster.without(2, async () => {
-      await test.kubectl("delete", "secret", "x-kvorum-backup");
-      const since = new Date(Date.now() - CERTIFICATE_MS - DAY_MS).toISOString();
-      await writeSecret(test, "x-kvorum-authority", secretData({ [IN_OFFICE_SINCE]: since }));
+      await passAYear(test, cluster);
       await cluster.until("the change is over", ({ status }) => status?.tls?.authorityChange === undefined);
       const tls = await certificate("x-kvorum-operator", 1);
       cluster.observer.callWith(tls);
-      await untilMembers(test, cluster, "refuse the former authority", async (host) => {
-        return (await isLetIn(host, tls)) && !(await isLetIn(host, { ...before, ca: tls.ca } as ClientTls));
+      await untilMembers(test, cluster, "have renewed, and refuse the former authority", async (host) => {
+        const isRenewed = Number((await certificateAt(host, tls))?.validToDate) > Date.now() + CERTIFICATE_MS - DAY_MS;
+        return (
+          isRenewed && (await isLetIn(host, tls)) && !(await isLetIn(host, { ...before, ca: tls.ca } as ClientTls))
+        );
       });
     });
     await cluster.settled(3);
-    test.check(true, "the former authority has left, and members refuse its certificates");
-
-    await cluster.without(2, async () => renewByAge(test, cluster, await certificate("x-kvorum-operator", 1)));
-    await cluster.settled(3);
+    test.check(true, "certificates are renewed for their age, and the former authority has left");
     cluster.checkRate(WRITES_PER_SECOND);
     await checkOwnCertificates(test, cluster, await certificate("x-kvorum-operator", 1));
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
@@ -95,26 +93,18 @@ export const changeAuthority: Scenario = {
   },
 };
 
-/** Each member's Secret gets a certificate that has three quarters of its life behind it. */
-async function renewByAge(test: TestCase, cluster: ClusterUnderTest, tls: ClientTls): Promise<void> {
+/** The authority has been in office for a year, and each certificate has three quarters of its life behind it. */
+async function passAYear(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+  const since = new Date(Date.now() - CERTIFICATE_MS - DAY_MS).toISOString();
+  await writeSecret(test, "x-kvorum-authority", secretData({ [IN_OFFICE_SINCE]: since }));
   const authority = (await test.objects.secret("x-kvorum-authority"))?.data;
   const nowMs = Date.now() - 0.75 * CERTIFICATE_MS;
-  const startMs = Date.now();
-  const members = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
-  const shownAt = async (host: string): Promise<string | undefined> => (await certificateAt(host, tls))?.serialNumber;
-  const aged: (string | undefined)[] = [];
-  for (const wanted of members.filter(({ purpose }) => purpose === "Members")) {
-    const data = await issueSecret(wanted, { authority, former: undefined, nowMs });
-    aged.push(
-      certificateIn(data)?.serialNumber,
-      certificateIn((await test.objects.secret(wanted.secret))?.data)?.serialNumber,
-    );
-    await writeSecret(test, wanted.secret, data);
+  const [, ...leaves] = clusterCertificates(await cluster.object(), [], { hasShared: false, ordinals: [0, 1, 2] });
+  // The Jobs' first: it is the last one of the former authority.
+  for (const wanted of leaves.toSorted((a, b) => Number(b.purpose === "Backup") - Number(a.purpose === "Backup"))) {
+    const aged = await issueSecret(wanted, { authority, former: undefined, nowMs });
+    await writeSecret(test, wanted.secret, { "tls.crt": aged["tls.crt"], "tls.key": aged["tls.key"] });
   }
-  await untilMembers(test, cluster, "show a renewed certificate", async (host) => {
-    return ![...aged, undefined].includes(await shownAt(host));
-  });
-  test.check(true, `certificates are renewed for their age, and in use after ${String(Date.now() - startMs)} ms`);
 }
 
 async function writeSecret(test: TestCase, name: string, data: SecretData): Promise<void> {
