@@ -2,9 +2,9 @@
 watchNamespaces: [default]
 # All namespaces instead, with a ClusterRole: the operator can then read every Secret of the Kubernetes cluster.
 watchAllNamespaces: false
-# With watchNamespaces, on Kubernetes 1.30 and newer: warn whoever applies an object of Kvorum in another namespace, and refuse to
-# delete a namespace while it is in the list. Turn it off where several operators share the namespaces among them.
-admissionPolicies: true
+# With watchNamespaces: refuse an upgrade that would leave a cluster in another namespace alone. On Kubernetes 1.30 and newer also warn
+# whoever applies an object of Kvorum there, and refuse to delete a namespace of the list. Turn it off where there are several operators.
+guardNamespaces: true
 
 # Leave the user and group ids of all pods to OpenShift. helm install detects it; helm template has to be told.
 openShift: false

@@ -1,4 +1,13 @@
-{{- if and .Values.admissionPolicies (not .Values.watchAllNamespaces) (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+{{- /* With --reuse-values of an older chart the value is missing. */}}
+{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not .Values.watchAllNamespaces) }}
+{{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
+{{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
+{{- if not (has .metadata.namespace $.Values.watchNamespaces) }}
+{{- fail (printf "nobody would look after EtcdCluster %s/%s: add its namespace to watchNamespaces, or set watchAllNamespaces" .metadata.namespace .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if and $isGuarded (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- $name := printf "%s.%s" (include "kvorum.fullname" .) .Release.Namespace }}
 {{- $release := printf "Helm release %s in namespace %s" .Release.Name .Release.Namespace }}
 ---
@@ -41,7 +50,7 @@ spec:
   validations:
     - expression: "false"
       message: >-
-        the Kvorum operator looks after this namespace: first delete its objects of Kvorum (kubectl delete etcd --all),
+        the Kvorum operator looks after this namespace: first delete Kvorum's objects in it (docs/operator.md#namespaces),
         then take it out of watchNamespaces of {{ $release }}
 {{- range $policy, $action := dict "unwatched" "Warn" "watched" "Deny" }}
 ---

@@ -20,17 +20,25 @@ export const ownNamespaces: Scenario = {
       await cluster.scale(2);
       test.check(true, `it takes a member away in ${await cluster.settled(2)}`);
       await test.judgeAll();
-      const refusal = await test.refusal("delete", "namespace", test.namespace, "--dry-run=server");
-      test.check(
-        refusal?.includes("kubectl delete etcd --all") === true,
-        "the namespace cannot go before its clusters",
-      );
-      await test.kubectl("delete", "etcd", "--all", "--timeout=100s");
+      await giveUpNamespace(test);
     } finally {
       await test.operator.watch(undefined);
     }
   },
 };
+
+/** As docs/operator.md says, after both shorter ways have been refused. */
+async function giveUpNamespace(test: TestCase): Promise<void> {
+  const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
+  const isKept = (await deletion("--dry-run=server"))?.includes("take it out of watchNamespaces") === true;
+  test.check(isKept, "the namespace cannot be deleted while it is in the list");
+  const upgrade = await test.operator.watch(["default"]).then(() => "done", String);
+  test.check(upgrade.includes(`EtcdCluster ${test.namespace}/x`), "nor can it leave the list while it has a cluster");
+  for (const kind of ["etcdclusters", "etcdbackupstores", "kvorum"])
+    await test.kubectl("delete", kind, "--all", "--timeout=100s");
+  await test.operator.watch(["default"]);
+  test.check((await deletion("--timeout=100s")) === undefined, "without Kvorum's objects it leaves the list, and goes");
+}
 
 async function checkRights(test: TestCase): Promise<void> {
   const may = async (...what: readonly string[]): Promise<boolean> =>
