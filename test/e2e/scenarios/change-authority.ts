@@ -1,12 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
-import {
-  certificateIn,
-  IN_OFFICE_SINCE,
-  secretData,
-  type SecretData,
-} from "../../../operator/certificates/secret-data.ts";
+import { IN_OFFICE_SINCE, secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { CERTIFICATE_MS, DAY_MS } from "../../../operator/plan/certificate-life.ts";
 import { clusterCertificates } from "../../../operator/resources/cluster-certificates.ts";
