@@ -35,15 +35,18 @@ export interface LoadTargets {
   readonly failedEntries: FailedEntries;
 }
 
+/** `writtenDbSize`: what the store's own row says of its size; 0 without one. */
+type OnFinish = (recovered: RecoveredState, writtenDbSize: number) => void;
+
 /** Takes all rows of a store, under their store keys and in their order, into an empty state. */
 export class StateLoader {
   readonly #targets: LoadTargets;
   readonly #keys: MvccLoader;
   readonly #meta = new Map<string, Uint8Array>();
-  readonly #onFinish: (recovered: RecoveredState) => void;
+  readonly #onFinish: OnFinish;
   #dbSize = 0;
 
-  constructor(targets: LoadTargets, onFinish: (recovered: RecoveredState) => void) {
+  constructor(targets: LoadTargets, onFinish: OnFinish) {
     this.#targets = targets;
     this.#keys = targets.mvcc.loader();
     this.#onFinish = onFinish;
@@ -113,7 +116,7 @@ export class StateLoader {
       term: this.#counter(META.term),
       confState: confState && parseConfState(confState),
     };
-    this.#onFinish(recovered);
+    this.#onFinish(recovered, this.#dbSize);
     return recovered;
   }
 

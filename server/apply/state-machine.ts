@@ -9,7 +9,8 @@ import type { TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { SizeAccounting } from "../backend/size-accounting.ts";
 import { uint64Bytes } from "../backend/uint64.ts";
-import { WriteBuffer } from "../backend/write-buffer.ts";
+import type { StoreOperation } from "../backend/store.ts";
+import { WriteBuffer, type AppliedPosition } from "../backend/write-buffer.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { Mvcc } from "../mvcc/mvcc.ts";
 import type { MvccTallies } from "../mvcc/mvcc-tallies.ts";
@@ -83,7 +84,8 @@ export class StateMachine {
   readonly #quota: Quota;
   readonly #apply: Apply;
   #position: EntryPosition = { index: 0, term: 0 };
-  #writtenDbSize = this.sizes.dbSize;
+  /** What the store's row says; 0 without one. */
+  #writtenDbSize = 0;
 
   constructor(options: StateMachineOptions) {
     const { buffer, sizes } = this;
@@ -118,9 +120,9 @@ export class StateMachine {
   /** For a fresh machine, once, before the first entry: takes the rows of a store. */
   loader(): StateLoader {
     assert(this.#position.index === 0, "only an empty machine is loaded");
-    return new StateLoader(this, ({ index, term }) => {
+    return new StateLoader(this, ({ index, term }, writtenDbSize) => {
       this.#position = { index, term };
-      this.#writtenDbSize = this.sizes.dbSize;
+      this.#writtenDbSize = writtenDbSize;
     });
   }
 
@@ -137,7 +139,6 @@ export class StateMachine {
     const writing = write?.();
     if (writing) yield* writing;
     this.#position = entry;
-    this.#noteSize();
     return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, facts, fault };
   }
 
@@ -168,7 +169,12 @@ export class StateMachine {
   /** Gives free pages back: the size is that of what is in use. */
   defragment(): void {
     this.sizes.defragment();
+  }
+
+  /** All that was applied since the last call, as one atomic batch for the store: `buffer.flushed` when it is there. */
+  seal(position: AppliedPosition): readonly StoreOperation[] {
     this.#noteSize();
+    return this.buffer.seal(position);
   }
 
   #chain(): Apply {
@@ -201,10 +207,13 @@ export class StateMachine {
     }
   }
 
-  /** The size survives a restart, which rows alone would not tell: free pages are not in them. */
+  /**
+   * The size survives a restart, also where rows alone would not tell it: free pages are not in them. It is written only then. Its row
+   * sorts before all records, so a file of LevelDB that holds it overlaps all older ones, and its compaction writes them all again.
+   */
   #noteSize(): void {
-    const { dbSize } = this.sizes;
-    if (dbSize === this.#writtenDbSize) return;
+    const { dbSize, dbSizeInUse } = this.sizes;
+    if (dbSize === Math.max(this.#writtenDbSize, dbSizeInUse)) return;
     this.#writtenDbSize = dbSize;
     this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(dbSize));
   }

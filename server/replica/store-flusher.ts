@@ -117,7 +117,7 @@ export class StoreFlusher {
     const revision = machine.mvcc.currentRevision;
     const { disk } = this.#tallies;
     const stop = this.#tallies.start(disk.commitSeconds);
-    const operations = machine.buffer.seal(position);
+    const operations = machine.seal(position);
     await this.#tallies.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
     machine.buffer.flushed();
     stop();

@@ -106,7 +106,7 @@ async function applyLog(options: StoppedMemberOptions, loaded: Loaded): Promise<
   const { store, machine, state } = loaded;
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
-    await store.write(machine.buffer.seal(position), { sync: false });
+    await store.write(machine.seal(position), { sync: false });
     machine.buffer.flushed();
   };
   const entries = await entriesAfter(options, state).catch(messageOf);

@@ -146,7 +146,7 @@ export class TestMachine {
   /** Moves everything from the buffer into the store. */
   flush(): void {
     const { buffer, consistentIndex, term } = this.machine;
-    this.write(buffer.seal({ index: consistentIndex, term, confState: undefined }));
+    this.write(this.machine.seal({ index: consistentIndex, term, confState: undefined }));
     buffer.flushed();
   }
 

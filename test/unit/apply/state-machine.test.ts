@@ -1,5 +1,6 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -31,6 +32,7 @@ import { readRange } from "../../../server/mvcc/range-answer.ts";
 import { planRange } from "../../../server/mvcc/range-plan.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../../../server/proto/gen/raft_internal_pb.js";
 import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
+import { KEY_PREFIX } from "../../../server/backend/buckets.ts";
 import { bytes, TestMachine, text } from "../../support/test-machine.ts";
 import type { RequestInit } from "../../support/test-machine.ts";
 
@@ -703,6 +705,34 @@ describe("alarms and quota", () => {
     expect(m.machine.sizes.dbSize).toBe(m.machine.sizes.dbSizeInUse);
     m.apply({ alarm: { action: AlarmAction.DEACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
     expect(m.put("4th", "d".repeat(64)).fault).toBeUndefined();
+    expect(m.restarted().machine.sizes.dbSize).toBe(m.machine.sizes.dbSize);
+  });
+
+  test("a store that only grows is written nothing that sorts before its records", () => {
+    for (const key of ["a", "b", "c"]) {
+      m.put(key, "v".repeat(10_000));
+      const batch = m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined });
+      m.machine.buffer.flushed();
+      expect(batch.filter((row) => (row.key[0] ?? 0) < KEY_PREFIX)).toEqual([]);
+    }
+  });
+
+  test("the size is the same after every restart, however the store has grown and shrunk", () => {
+    const step = fc.constantFrom("put", "put", "compact", "defragment", "flush", "restart");
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 30, size: "max" }), (steps) => {
+        m = new TestMachine();
+        for (const kind of [...steps, "restart"]) {
+          const { dbSize } = m.machine.sizes;
+          if (kind === "put") m.put("a", "v".repeat(5000));
+          else if (kind === "compact") m.compact(m.machine.mvcc.currentRevision);
+          else if (kind === "defragment") m.machine.defragment();
+          else if (kind === "flush") m.flush();
+          else m = m.restarted();
+          if (kind === "restart") expect(m.machine.sizes.dbSize).toBe(dbSize);
+        }
+      }),
+    );
   });
 });
 
