@@ -53,6 +53,9 @@ export async function measureCluster(
         tls,
       );
     }
+    // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/speed.md).
+    for (const run of runs.filter(({ clients }) => clients === 1))
+      await benchmark(endpoints, { ...run, total: warmUp }, tls);
     const measurements: Measurement[] = [];
     for (const run of runs) {
       const before = cpuSeconds(cluster);
