@@ -709,6 +709,7 @@ describe("alarms and quota", () => {
   });
 
   test("a store that only grows is written nothing that sorts before its records", () => {
+    m.flush();
     for (const key of ["a", "b", "c"]) {
       m.put(key, "v".repeat(10_000));
       const batch = m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined });
