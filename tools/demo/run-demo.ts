@@ -37,10 +37,17 @@ export async function tearDown(options: DemoOptions): Promise<void> {
     return;
   }
   const { kubectl, helm } = programsOf(options.context);
-  await type(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", WAIT]);
+  const ask = async (...args: readonly string[]) =>
+    (await type(kubectl, [...args, "--output=name"], { isQuiet: true })).trim();
+  if ((await ask("get", "crd", ...CRDS, "--ignore-not-found")) !== "") {
+    await type(kubectl, ["delete", "kvorum", "--all", `--namespace=${options.namespace}`, WAIT]);
+    const others = await ask("get", "kvorum", "--all-namespaces");
+    if (others !== "") throw new DemoError(`the operator and its definitions stay: other namespaces have\n${others}`);
+  }
   await type(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
   await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
   await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
+  await type(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", WAIT]);
 }
 
 const CRDS = [

@@ -59,3 +59,13 @@ test("a cluster in kind has a kubeconfig of its own, gets the image, serves the 
 test("Docker's client without an engine is not enough", () => {
   expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("no Docker engine answers");
 });
+
+test("in a Kubernetes of one's own the demo's end takes neither operator nor definitions from other clusters", () => {
+  const kubectl = '[ "$2" != get ] || echo etcdcluster.kvorum.io/production';
+  const { stdout, stderr } = spawnSync(process.execPath, ["tools/demo.ts", "--down", "--context=mine"], {
+    env: { PATH: standInPrograms({ kubectl, helm: "" }) },
+    encoding: "utf8",
+  });
+  expect(stdout.match(/(?<=^\$ ).*/gm)).toEqual(["kubectl delete kvorum --all --namespace=kvorum-demo --timeout=5m"]);
+  expect(stderr).toContain("other namespaces have\netcdcluster.kvorum.io/production");
+});
