@@ -1,5 +1,6 @@
 import { unreachable } from "../base/assert.ts";
 import { hexId } from "../base/ids.ts";
+import { utf8Text } from "../base/utf8-text.ts";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confchange.ts";
 import {
@@ -64,12 +65,8 @@ function isOneof(value: unknown): value is Oneof {
 }
 
 function bytesText(bytes: Uint8Array): unknown {
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-    if (!/\p{Cc}/u.test(text)) return text;
-  } catch {
-    // Not text: shown as base64 below.
-  }
+  const text = utf8Text(bytes);
+  if (text !== undefined && !/\p{Cc}/u.test(text)) return text;
   return { base64: Buffer.from(bytes).toString("base64") };
 }
 

@@ -1,13 +1,12 @@
 import { ScalarType, type DescMessage } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { utf8Text } from "../base/utf8-text.ts";
 
 /** No request has a string deeper in it. */
 const MAX_DEPTH = 4;
 
-const STRICT = new TextDecoder("utf-8", { fatal: true });
-
 /**
- * A message in which each string that is not UTF-8 has become U+FFFD and its bytes in hexadecimal, so that two names stay two.
+ * A message in which each string that is not UTF-8 has become its `readableText`, so that two names stay two.
  * Throws for bytes that are no message.
  */
 export function withReadableTexts(type: DescMessage, bytes: Uint8Array, depth = 0): Uint8Array {
@@ -19,16 +18,13 @@ export function withReadableTexts(type: DescMessage, bytes: Uint8Array, depth = 
     writer.tag(number, wireType);
     if (wireType !== WireType.LengthDelimited) writer.raw(reader.skip(wireType, number));
     else if (field?.message) writer.bytes(withReadableTexts(field.message, reader.bytes(), depth + 1));
-    else writer.bytes(field?.scalar === ScalarType.STRING ? readable(reader.bytes()) : reader.bytes());
+    else if (field?.scalar === ScalarType.STRING) writer.string(readableText(reader.bytes()));
+    else writer.bytes(reader.bytes());
   }
   return writer.finish();
 }
 
-function readable(text: Uint8Array): Uint8Array {
-  try {
-    STRICT.decode(text);
-    return text;
-  } catch {
-    return Buffer.from(`\uFFFD${Buffer.from(text).toString("hex")}`);
-  }
+/** The text in these bytes, or U+FFFD and the bytes in hexadecimal if they are not UTF-8. */
+export function readableText(bytes: Uint8Array): string {
+  return utf8Text(bytes) ?? `\uFFFD${Buffer.from(bytes).toString("hex")}`;
 }
