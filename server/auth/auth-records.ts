@@ -4,11 +4,19 @@ import { readUint64, uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { LargeMap } from "../base/large-map.ts";
+import { utf8Text } from "../base/utf8-text.ts";
 import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_pb.js";
+import { withReadableTexts } from "../proto/readable-texts.ts";
 import { sortNames, nameBytes, nameOf } from "./name-order.ts";
 
 /** The buckets whose rows these are. */
 export type AuthBucket = "auth" | "authRoles" | "authUsers";
+
+/** Users and roles whose names are not UTF-8 in their rows, as they are called here. Only etcd 3.6 and earlier write such rows. */
+export interface UnreadableNames {
+  readonly users: readonly string[];
+  readonly roles: readonly string[];
+}
 
 const ON = Uint8Array.of(1);
 const OFF = Uint8Array.of(0);
@@ -20,6 +28,8 @@ export class AuthRecords {
   readonly #buffer: WriteBuffer;
   readonly #users = new LargeMap<User>();
   readonly #roles = new LargeMap<Role>();
+  /** The keys of rows that are not the bytes of their names, by those names. */
+  readonly #unreadable = { authUsers: new LargeMap<Uint8Array>(), authRoles: new LargeMap<Uint8Array>() };
   #isEnabled = false;
   #revision = 0;
 
@@ -37,7 +47,9 @@ export class AuthRecords {
 
   /** A row of one of the three buckets. */
   load(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void {
-    if (bucket === "authUsers") this.#users.set(nameOf(key), fromBinary(UserSchema, value));
+    if (bucket !== "auth" && utf8Text(key) === undefined)
+      this.#unreadable[bucket].set(nameOf(key), Uint8Array.from(key));
+    if (bucket === "authUsers") this.#users.set(nameOf(key), decodeUser(value));
     else if (bucket === "authRoles") this.#roles.set(nameOf(key), fromBinary(RoleSchema, value));
     else if (equalBytes(key, AUTH.enabled)) this.#isEnabled = equalBytes(value, ON);
     else if (equalBytes(key, AUTH.revision)) this.#revision = readUint64(value);
@@ -75,6 +87,11 @@ export class AuthRecords {
     return sortNames(this.#roles.keys());
   }
 
+  get unreadableNames(): UnreadableNames {
+    const { authUsers, authRoles } = this.#unreadable;
+    return { users: sortNames(authUsers.keys()), roles: sortNames(authRoles.keys()) };
+  }
+
   putUser(user: User): void {
     this.#buffer.put("authUsers", user.name, toBinary(UserSchema, user));
     this.#users.set(nameOf(user.name), user);
@@ -82,7 +99,7 @@ export class AuthRecords {
 
   deleteUser(name: string): void {
     this.#users.delete(name);
-    this.#buffer.delete("authUsers", nameBytes(name));
+    this.#deleteRow("authUsers", name);
   }
 
   putRole(role: Role): void {
@@ -92,6 +109,25 @@ export class AuthRecords {
 
   deleteRole(name: string): void {
     this.#roles.delete(name);
-    this.#buffer.delete("authRoles", nameBytes(name));
+    this.#deleteRow("authRoles", name);
+  }
+
+  /** Under both keys that read as this name: a row that stayed would bring the record back at the next start. */
+  #deleteRow(bucket: "authRoles" | "authUsers", name: string): void {
+    this.#buffer.delete(bucket, nameBytes(name));
+    const key = this.#unreadable[bucket].get(name);
+    if (key === undefined) return;
+    this.#buffer.delete(bucket, key);
+    this.#unreadable[bucket].delete(name);
+  }
+}
+
+/** Roles whose names are not UTF-8 get the names and the order that they have where the grants came by the log. */
+function decodeUser(row: Uint8Array): User {
+  try {
+    return fromBinary(UserSchema, row);
+  } catch {
+    const user = fromBinary(UserSchema, withReadableTexts(UserSchema, row));
+    return { ...user, roles: sortNames(user.roles) };
   }
 }

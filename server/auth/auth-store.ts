@@ -19,7 +19,7 @@ import type {
   AuthUserChangePasswordRequest,
 } from "../proto/gen/rpc_pb.js";
 import { AccessRights, ROOT } from "./access-rights.ts";
-import { AuthRecords, type AuthBucket } from "./auth-records.ts";
+import { AuthRecords, type AuthBucket, type UnreadableNames } from "./auth-records.ts";
 import { sortNames, nameBytes } from "./name-order.ts";
 import { decodePasswordHash } from "./password-hash.ts";
 import { isValidPermission } from "./permission-ranges.ts";
@@ -107,6 +107,10 @@ export class AuthStore {
   /** In the order of their bytes. */
   get roleNames(): string[] {
     return this.#records.roleNames;
+  }
+
+  get unreadableNames(): UnreadableNames {
+    return this.#records.unreadableNames;
   }
 
   /** What a role grants; root may do everything whatever its row says. Fault: role-not-found. */

@@ -1,8 +1,7 @@
 import { compareBytes } from "../base/bytes.ts";
+import { readableText } from "../proto/readable-texts.ts";
 
 const ENCODER = new TextEncoder();
-// A byte order mark is part of a name like everything else.
-const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Names in etcd's order: that of their bytes. */
 export function sortNames(names: Iterable<string>): string[] {
@@ -16,7 +15,7 @@ export function nameBytes(name: string): Uint8Array {
   return ENCODER.encode(name);
 }
 
-/** The name in a row's key. */
+/** The name in a row's key. One that is not UTF-8 reads as it does in the log. */
 export function nameOf(bytes: Uint8Array): string {
-  return DECODER.decode(bytes);
+  return readableText(bytes);
 }

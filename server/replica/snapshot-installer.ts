@@ -11,6 +11,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Snapshot, SnapshotMetadata } from "../proto/raft-message.ts";
 import { storeFolder, type DataFolder } from "../volume/data-folder.ts";
+import { warnOfUnreadableNames } from "../volume/warn-of-unreadable-names.ts";
 import { drainDatabase } from "../snapshot/drain-database.ts";
 import { importDatabase, positionRows } from "../volume/import-database.ts";
 import { loadStore } from "../volume/load-store.ts";
@@ -112,6 +113,7 @@ export class SnapshotInstaller {
     const store = await openStore(place);
     const machine = new StateMachine(options);
     await loadStore(store, machine);
+    warnOfUnreadableNames(machine, logger);
     replica.machine = machine;
     replica.store = store;
     replica.storeFolder = place;

@@ -36,6 +36,7 @@ import type { RecoveredLog } from "../ports/log.ts";
 import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { RemovalMark } from "./removal-mark.ts";
 import type { Replica } from "./replica.ts";
+import { warnOfUnreadableNames } from "./warn-of-unreadable-names.ts";
 
 /** Takes up a member where its data dir left it, or begins a new one. Nothing is changed where log and store do not fit. */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
@@ -91,6 +92,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
       return undefined;
     }
     checkState(machine, folder);
+    warnOfUnreadableNames(machine, options.logger);
     const position = judgePositions(found.log, place, state);
     if (position.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${position.reason}`);
     const opened = await openLog(options, found.log, position, state);
