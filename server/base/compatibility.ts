@@ -30,6 +30,12 @@ export interface Compatibility {
   readonly hasLatencyMetrics: boolean;
   /** Whether they count reads and writes of the 2.x store. */
   readonly hasV2StoreMetrics: boolean;
+  /** The field of the log's first line with the address from which peers are called. */
+  readonly localAddressField: string;
+  /** Whether that line has the settings of v2 discovery. */
+  readonly logsV2Discovery: boolean;
+  /** Whether a restart logs where in the log raft begins, and with which members. */
+  readonly logsRestartSnapshot: boolean;
 }
 
 /** By the value of the flag. */
@@ -49,6 +55,9 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     advertisesSockets: false,
     hasLatencyMetrics: false,
     hasV2StoreMetrics: true,
+    localAddressField: "experimental-local-address",
+    logsV2Discovery: true,
+    logsRestartSnapshot: false,
   },
   "3.7": {
     version: "3.7.4",
@@ -65,6 +74,9 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     advertisesSockets: true,
     hasLatencyMetrics: true,
     hasV2StoreMetrics: false,
+    localAddressField: "local-address",
+    logsV2Discovery: false,
+    logsRestartSnapshot: true,
   },
 };
 

@@ -1,4 +1,3 @@
-import { KVORUM_VERSION } from "../base/versions.ts";
 import { observeNode } from "../api/node-metrics.ts";
 import { observeBugs } from "../api/observe-bugs.ts";
 import type { Config } from "../config/config.ts";
@@ -15,6 +14,7 @@ import { makeLogHome } from "./make-log-home.ts";
 import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
+import { startFields } from "./start-fields.ts";
 import { startMember } from "./start-member.ts";
 import { tlsOf } from "./tls.ts";
 import { onShutdownSignal } from "./signals.ts";
@@ -25,18 +25,7 @@ const STOP_GRACE_MS = 7000;
 /** Runs a member until it is told to stop. */
 export async function serve(config: Config, logger: Logger): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
-  logger.info("starting an etcd-compatible server", {
-    "etcd-version": config.compatibility.version,
-    "kvorum-version": KVORUM_VERSION,
-    "node-version": process.version,
-    name: config.name,
-    "data-dir": config.dataDir,
-    "snapshot-count": config.snapshotCount,
-    "snapshot-catchup-entries": config.snapshotCatchupEntries,
-    "quota-backend-bytes": config.quotaBackendBytes,
-    // Nothing else is served; who looks for it in the log of a start finds it.
-    "v2-deprecation": "write-only",
-  });
+  logger.info("starting an etcd-compatible server", startFields(config));
   try {
     const metrics = prometheusMetrics();
     observeBugs(guard, metrics);

@@ -4,6 +4,7 @@ import type { RecoveredState } from "../apply/state-loader.ts";
 import { StateMachine } from "../apply/state-machine.ts";
 import { DAMAGE_ADVICE } from "../ports/disk-error.ts";
 import type { Disk } from "../ports/disk.ts";
+import type { Logger } from "../ports/logger.ts";
 import type { SnapshotMetadata } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import type { WalSnapshot } from "../wal/record.ts";
@@ -95,6 +96,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
     warnOfUnreadableNames(machine, options.logger);
     const position = judgePositions(found.log, place, state);
     if (position.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${position.reason}`);
+    if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
     const opened = await openLog(options, found.log, position, state);
     const log = options.forcesNewCluster
       ? await forceNewCluster({
@@ -132,6 +134,19 @@ function checkState({ storageVersion, failedEntries }: StateMachine, folder: Dat
       'start the release that wrote it, with the same --compatibility ("etcdctl downgrade" is the way back), ' +
       "or, if it was etcdutl migrate, let that bring it back to 3.6",
   );
+}
+
+/** In the words of etcd 3.7: the log begins at its marker, and raft with the members that the store remembers. */
+function logRestartSnapshot(logger: Logger, { index, term }: WalSnapshot, state: RecoveredState): void {
+  const { voters, learners } = state.confState ?? EMPTY_CONF_STATE;
+  logger.info("constructed a snapshot from WAL record", { "snapshot-index": index });
+  logger.info("Constructed a new raft snapshot from v3 state", {
+    index,
+    term,
+    confState: [...voters.map((id) => `voters:${String(id)}`), ...learners.map((id) => `learners:${String(id)}`)].join(
+      " ",
+    ),
+  });
 }
 
 async function openLog(

@@ -1,0 +1,24 @@
+import { expect, test } from "vitest";
+import { loadConfig } from "../../../server/config/load-config.ts";
+import { startFields } from "../../../server/main/start-fields.ts";
+
+function fieldsOf(...args: string[]): object {
+  const loaded = loadConfig({ args, env: {}, readFile: () => "" });
+  if (loaded.kind !== "run") throw new Error(JSON.stringify(loaded));
+  return startFields(loaded.config);
+}
+
+test("the first line has the address from which peers are called", () => {
+  const peer = ["--initial-advertise-peer-urls=http://10.0.0.1:2380", "--initial-cluster=default=http://10.0.0.1:2380"];
+  expect(fieldsOf(...peer, "--feature-gates=SetMemberLocalAddr=true")).toMatchObject({ "local-address": "10.0.0.1" });
+  expect(fieldsOf(...peer)).toMatchObject({ "local-address": "" });
+});
+
+test.each([
+  ["http://p:1", "http://p:1"],
+  ["http://me:se@cret@p:1", "http://p:1"],
+  ["me:secret@p:1", "p:1"],
+])("as 3.6 it has the settings of v2 discovery, the proxy %s as %s", (proxy, logged) => {
+  const flags = ["--compatibility=3.6", "--discovery=http://me:secret@d:1/token", `--discovery-proxy=${proxy}`];
+  expect(fieldsOf(...flags)).toMatchObject({ "discovery-url": "http://d:1/token", "discovery-proxy": logged });
+});
