@@ -16,14 +16,15 @@ import { parseArgs } from "node:util";
 import { cacheFolder } from "./cache-folder.ts";
 import { etcd37, etcdBinaries, etcdSource, etcdWithV2, NEWER_ETCD } from "./etcd-binaries.ts";
 import { repositoryRoot } from "./repository-root.ts";
-import { parseSkipList, skipRegex, type Skipped } from "./skip-list.ts";
+import { parseSkipList, skipRegex, skipsWithoutReason, type Skipped } from "./skip-list.ts";
 import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
  * `npm run conformance`: etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. The cases that have to pass are
  * listed in test/conformance/etcd-SUITE.txt; one that fails or is missing from the run fails it. What only etcd's own
- * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason.
+ * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason. A case that the suite skips
+ * by itself fails the run too, unless test/conformance/etcd-SUITE-self-skip.txt has its reason.
  */
 const SUITES = ["common", "e2e", "common-3.7", "e2e-3.7"] as const;
 type Suite = (typeof SUITES)[number];
@@ -44,7 +45,7 @@ if (options.help) {
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then
---record  writes the list of the cases that passed, unless one has failed`);
+--record  writes the list of the cases that passed, unless one has failed or was skipped without a listed reason`);
 } else if (chosen === undefined) {
   console.error(`there is no suite ${JSON.stringify(options.suite)}: give ${SUITES.join(" or ")}`);
   process.exitCode = 2;
@@ -57,7 +58,7 @@ function run(suite: Suite): number {
     console.error(`no ${join(options.bin, "etcd")}: run "npm run build" first`);
     return 2;
   }
-  const skipped = skipList(suite);
+  const skipped = skipList(`${suite}-skip`);
   const folder = binFolder(suite);
   const work = join(cacheFolder(), "etcd-suite");
   mkdirSync(work, { recursive: true });
@@ -81,8 +82,8 @@ function run(suite: Suite): number {
   return judge(suite, suiteOutcomes(readFileSync(log, "utf8")));
 }
 
-function skipList(suite: Suite): readonly Skipped[] {
-  const file = join(repositoryRoot, `test/conformance/etcd-${suite}-skip.txt`);
+function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] {
+  const file = join(repositoryRoot, `test/conformance/etcd-${name}.txt`);
   return existsSync(file) ? parseSkipList(readFileSync(file, "utf8")) : [];
 }
 
@@ -117,8 +118,9 @@ function judge(suite: Suite, { leaves }: SuiteOutcomes): number {
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
   const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
   // A case that fails leaves goroutines behind, for which the suite skips most of the later ones.
-  if (options.record && failed.length > 0) {
-    console.log(`the list stays as it is, because these did not pass: ${failed.join(", ")}`);
+  const unexplained = skipsWithoutReason({ leaves }, skipList(`${suite}-self-skip`));
+  if (options.record && failed.length + unexplained.length > 0) {
+    console.log(`the list stays as it is, because these did not pass: ${[...failed, ...unexplained].join(", ")}`);
     return 1;
   }
   if (options.record) writeFileSync(list, `${passed.join("\n")}\n`);
@@ -130,6 +132,7 @@ function judge(suite: Suite, { leaves }: SuiteOutcomes): number {
   for (const name of bad) console.log(`${leaves.has(name) ? "FAILED " : "MISSING"} ${name}`);
   const isNew = (name: string): boolean => !expected.includes(name) && leaves.get(name) !== "skip";
   for (const name of leaves.keys()) if (isNew(name)) console.log(`UNLISTED ${name}: ${String(leaves.get(name))}`);
+  for (const name of unexplained) console.log(`SKIPPED ${name}: etcd-${suite}-self-skip.txt has no reason for that`);
   console.log(`${String(expected.length - bad.length)} passed, ${String(bad.length)} failed`);
-  return bad.length === 0 && expected.length > 0 ? 0 : 1;
+  return bad.length + unexplained.length === 0 && expected.length > 0 ? 0 : 1;
 }

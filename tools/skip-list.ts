@@ -1,3 +1,5 @@
+import type { SuiteOutcomes } from "./suite-outcomes.ts";
+
 /** Tests that are left out, and why. */
 export interface Skipped {
   readonly pattern: string;
@@ -17,4 +19,10 @@ export function parseSkipList(text: string): readonly Skipped[] {
 /** One regular expression that matches what any of them does; undefined: nothing is left out. */
 export function skipRegex(skipped: readonly Skipped[]): string | undefined {
   return skipped.length === 0 ? undefined : skipped.map(({ pattern }) => pattern).join("|");
+}
+
+/** The cases that a suite has skipped by itself, and that are not named, each by its whole name, in its list of such cases. */
+export function skipsWithoutReason({ leaves }: SuiteOutcomes, known: readonly Skipped[]): readonly string[] {
+  const names = new Set(known.map(({ pattern }) => pattern));
+  return [...leaves.keys()].filter((name) => leaves.get(name) === "skip" && !names.has(name));
 }

@@ -15,6 +15,10 @@ test.each(SUITES)("CONTRIBUTING.md has the numbers of the lists of etcd's suite 
   const passed = `[${String(read(list).trim().split("\n").length)}](${list})`;
   const hasSkips = existsSync(join(repositoryRoot, skips));
   const leftOut = hasSkips ? `[${String(parseSkipList(read(skips)).length)}](${skips})` : "0";
+  const own = `test/conformance/etcd-${suite}-self-skip.txt`;
+  const skipped = `[${String(parseSkipList(read(own)).length)}](${own})`;
   const rows = read("CONTRIBUTING.md").replaceAll(/ +/g, " ").split("\n");
-  expect(rows.find((row) => row.startsWith(`| \`${suite}\` |`))).toBe(`| \`${suite}\` | ${passed} | ${leftOut} |`);
+  expect(rows.find((row) => row.startsWith(`| \`${suite}\` |`))).toBe(
+    `| \`${suite}\` | ${passed} | ${skipped} | ${leftOut} |`,
+  );
 });
