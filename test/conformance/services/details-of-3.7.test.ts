@@ -4,9 +4,12 @@ import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { run } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { metricFamilies } from "../../support/metric-families.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+
+const GRPC = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
 /** The series of a family that have these labels and have counted something, by one more label. */
 async function counted({ clientUrl }: ClusterMember, family: string, by: string, wanted = {}): Promise<object> {
@@ -25,9 +28,8 @@ async function cancelKeepAlive({ clientUrl }: ClusterMember, headers: object): P
   const session = connect(clientUrl);
   onTestFinished(() => session.destroy());
   const path = "/etcdserverpb.Lease/LeaseKeepAlive";
-  const grpc = { ":method": "POST", ":path": path, "content-type": "application/grpc", te: "trailers" };
   const cancel = new AbortController();
-  const stream = session.request({ ...grpc, ...headers }, { signal: cancel.signal });
+  const stream = session.request({ ...GRPC, ":path": path, ...headers }, { signal: cancel.signal });
   stream.write(Buffer.from("00000000020809", "hex"));
   await once(stream, "data");
   cancel.abort();
@@ -67,4 +69,46 @@ test.each(["etcd-3.7", "source-3.7"])("%s counts, logs and names things as etcd 
   const versions = new Set<string>();
   for await (const { version } of client.stream(Maintenance.method.snapshot, {})) versions.add(version);
   expect([...versions]).toEqual(["3.7.0"]);
+});
+
+test.each(["etcd-3.7", "source-3.7"])(
+  "%s times requests and what it sends to watchers as etcd 3.7 does",
+  async (server) => {
+    const flags = ["--watch-progress-notify-interval=200ms"];
+    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
+    onTestFinished(() => cluster.destroy());
+    await cluster.start();
+    const member = cluster.member(0);
+    const { client } = member;
+    const key = bytes("a");
+
+    const session = connect(member.clientUrl);
+    onTestFinished(() => session.destroy());
+    const watch = session.request({ ...GRPC, ":path": "/etcdserverpb.Watch/Watch" });
+    // Watch the key a.
+    watch.write(Buffer.from("00000000050a030a0161", "hex"));
+    await once(watch, "data");
+    await Promise.all([once(watch, "data"), client.put("a", "1")]);
+    const sent = (part: string): Promise<object> =>
+      counted(member, `etcd_debugging_server_watch_send_loop_${part}_seconds`, "");
+    for (const part of ["control_stream_duration", "watch_stream_duration", "watch_stream_duration_per_event"])
+      await expect.poll(() => sent(part), { timeout: 10_000, message: part }).toEqual({ "": 1 });
+    await expect.poll(() => sent("progress_duration"), { timeout: 10_000 }).not.toEqual({});
+    watch.close();
+
+    await client.range({ key });
+    await expect(client.range({ key, revision: 99n })).rejects.toThrow("future revision");
+    await client.call(KV.method.txn, { success: [{ request: { case: "requestRange", value: { key } } }] });
+    await expect(client.call(KV.method.put, { key, lease: 5n })).rejects.toThrow("lease not found");
+    const timed = (success: string): Promise<object> =>
+      counted(member, "etcd_server_request_duration_seconds", "type", { success });
+    // A proposal that raft has taken is a success, whatever its answer.
+    expect(await timed("true")).toMatchObject({ Put: 2, Range: 1, ReadonlyTxn: 1 });
+    expect(await timed("false")).toEqual({ Range: 1 });
+  },
+);
+
+test.each(["etcd-3.7", "source-3.7"])("%s says its version in the line that Kubernetes' scripts read", (server) => {
+  const [program, ...args] = serverBinary(server).command;
+  expect(run(program, [...args, "--version"]).split("\n")[0]).toBe("etcd Version: 3.7.4");
 });

@@ -37,6 +37,27 @@ describe("after a standstill of its process", () => {
   });
 });
 
+test.each([
+  ["voter", 2n],
+  ["learner", 4n],
+])("a %s gives back the counter in a heartbeat of etcd 3.7 as it came, and no context for none", (_, id) => {
+  const group = new RawNodeGroup({ ...three, learners: [4n] });
+  const { term } = group.elect(1n).basicStatus();
+  const counter = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
+  const heartbeat = { type: MessageType.Heartbeat, from: 1n, to: id, term };
+  group.node(id).step(makeMessage({ ...heartbeat, context: counter }));
+  group.node(id).step(makeMessage(heartbeat));
+  expect(
+    group
+      .node(id)
+      .ready()
+      .messages.map(({ type, context }) => [type, context]),
+  ).toEqual([
+    [MessageType.HeartbeatResp, counter],
+    [MessageType.HeartbeatResp, undefined],
+  ]);
+});
+
 test("a follower whose log is an older copy says so when its leader counts on what is missing", () => {
   const group = new RawNodeGroup(three);
   const { term } = group.elect(1n).basicStatus();
