@@ -9,13 +9,13 @@ import { Verdicts } from "../support/verdicts.ts";
 import type { BenchmarkRun, Operation } from "./benchmark-tool.ts";
 import { ceiling } from "./ceiling.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
-import { measureCluster, type Loads, type Measurement } from "./measure-cluster.ts";
+import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
 import { otherExperiments } from "./other-figures.ts";
 import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
 
 const HELP = `npm run bench -- [options]
 
-etcd's own load generator against real etcd and Kvorum, in alternating rounds of one run, each on a fresh cluster: puts
+etcd's own load generator against real etcd and Kvorum, which take turns with each load; each round has fresh clusters: puts
 of 16-byte keys and 256-byte values, ranges of one key, linearizable and serializable, with 1 and 3 members and 1, 100 and
 1000 clients on 1, 10 and 100 connections; beside each, empty calls over the same transport. The same with certificates on both
 sides; lists of 1000 keys, mixed transactions, watches, leases and STM. Then syncs per put, idle CPU, memory, starts, and
@@ -132,26 +132,27 @@ async function compare(loads: Loads, certificate: ClientTls): Promise<readonly C
   const hasCeiling = access === "open" && runs.every(({ operation }) => KV.some((each) => each === operation));
   for (let round = 1; round <= rounds; round++) {
     const started = performance.now();
-    const results = new Map<string, readonly Measurement[]>();
-    // Who is first alternates too: a machine that slows down over time favours nobody.
-    for (const server of round % 2 === 1 ? [etcd, kvorum] : [kvorum, etcd]) {
-      results.set(server.name, await measureCluster(server, loads, warmUp, certificate));
-    }
-    const [theirs, ours] = [results.get(etcd.name) ?? [], results.get(kvorum.name) ?? []];
-    const empty = hasCeiling && round === 1 ? await ceiling(runs) : [];
-    for (const [i, found] of cases.entries()) {
-      const [their, our, none] = [theirs[i], ours[i], empty[i]];
-      if (!their || !our) throw new Error("every run has a result");
+    await using theirs = await LoadedCluster.start(etcd, loads, warmUp, certificate);
+    await using ours = await LoadedCluster.start(kvorum, loads, warmUp, certificate);
+    for (const found of cases) {
+      // Seconds apart, and who is first alternates: a machine whose speed drifts favours nobody.
+      const early = round % 2 === 0 ? await ours.measure(found.run) : undefined;
+      const their = await theirs.measure(found.run);
+      const our = early ?? (await ours.measure(found.run));
       found.etcd.push(their);
       found.kvorum.push(our);
-      if (none) found.ceiling.push(none);
-      const each = `etcd ${their.perSecond.toFixed(0)}/s, ${kvorum.name} ${our.perSecond.toFixed(0)}/s`;
+      if (hasCeiling && round === 1) found.ceiling.push(...(await ceiling([found.run])));
+      const each = `etcd ${brief(their)}; ${kvorum.name} ${brief(our)}`;
       console.log(`round ${String(round)}, ${caseName(loads, found.run)}: ${each}`);
     }
     const seconds = ((performance.now() - started) / 1000).toFixed(0);
     console.log(`round ${String(round)} of ${String(rounds)} took ${seconds} s`);
   }
   return cases.map(summarize);
+}
+
+function brief({ perSecond, cpuMicros }: Measurement): string {
+  return `${perSecond.toFixed(0)}/s, ${cpuMicros.toFixed(0)} µs`;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
@@ -201,7 +202,7 @@ function save(summaries: readonly CaseSummary[], table: string, extra: { table: 
   const date = new Date().toISOString();
   const text = [
     `# ${isShort ? "Short bench" : "Bench"}: Kvorum beside etcd 3.6.16`,
-    `${date}; ${machine}; medians of ${String(rounds)} rounds`,
+    `${date}; ${machine}; medians of ${String(rounds)} rounds, ratios too`,
     table,
     ...(extra.table === "" ? [] : [extra.table]),
   ];

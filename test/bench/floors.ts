@@ -1,5 +1,5 @@
 import type { Operation } from "./benchmark-tool.ts";
-import type { Access } from "./measure-cluster.ts";
+import type { Access } from "./loaded-cluster.ts";
 
 /** What Kvorum has to reach, as a part of etcd's figure: at least of its throughput, at most of its CPU an operation. */
 export interface Floor {

@@ -1,6 +1,6 @@
 import type { BenchmarkResult, BenchmarkRun } from "./benchmark-tool.ts";
 import { floorOf, type Floor } from "./floors.ts";
-import type { Access, Measurement } from "./measure-cluster.ts";
+import type { Access, Measurement } from "./loaded-cluster.ts";
 
 /** All rounds of one load at one cluster size. */
 export interface Case {
@@ -13,7 +13,7 @@ export interface Case {
   readonly ceiling: readonly BenchmarkResult[];
 }
 
-/** Medians over the rounds, and ours divided by etcd's. */
+/** Medians over the rounds. A ratio is ours divided by etcd's in the same round, and the median of those. */
 export interface CaseSummary extends Pick<Case, "members" | "access" | "run"> {
   readonly etcd: Measurement;
   readonly kvorum: Measurement;
@@ -28,6 +28,8 @@ export interface CaseSummary extends Pick<Case, "members" | "access" | "run"> {
 export function summarize({ members, access, run, ...found }: Case): CaseSummary {
   const etcd = medianMeasurement(found.etcd);
   const kvorum = medianMeasurement(found.kvorum);
+  const ratio = (field: keyof Measurement): number =>
+    median(found.kvorum.map((ours, round) => ours[field] / (found.etcd[round]?.[field] ?? Number.NaN)));
   return {
     members,
     access,
@@ -35,10 +37,10 @@ export function summarize({ members, access, run, ...found }: Case): CaseSummary
     etcd,
     kvorum,
     ceilingPerSecond: found.ceiling.length > 0 ? median(found.ceiling.map(({ perSecond }) => perSecond)) : undefined,
-    throughputRatio: kvorum.perSecond / etcd.perSecond,
-    p99Ratio: kvorum.p99Ms / etcd.p99Ms,
-    rssRatio: kvorum.rss / etcd.rss,
-    cpuRatio: kvorum.cpuMicros / etcd.cpuMicros,
+    throughputRatio: ratio("perSecond"),
+    p99Ratio: ratio("p99Ms"),
+    rssRatio: ratio("rss"),
+    cpuRatio: ratio("cpuMicros"),
     floor: floorOf({ members, access, ...run }),
   };
 }
