@@ -10,6 +10,11 @@ import type { Session, SessionParts } from "./session.ts";
 
 /** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
 export const MAX_EVENTS_A_TURN = 64;
+/**
+ * How long the answer to a ping may wait for that of a request. grpc-go pings after every answer, to size its windows:
+ * answered at once, pings were half of all writes.
+ */
+export const PING_PATIENCE_MS = 20;
 /** How long a client may take to hang up after its last answer. Closing at once could cost it what it has not read yet. */
 const GOODBYE_MS = 1000;
 /** How long it may take to read that answer. */
@@ -27,6 +32,7 @@ export class Http2Session<Owner> implements Session<Owner> {
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
   #isFlushComing = false;
+  #isLateFlushComing = false;
   /** There is input left that `advance` has not come to. */
   #isBehind = false;
   #isHeld = false;
@@ -104,8 +110,22 @@ export class Http2Session<Owner> implements Session<Owner> {
       if (isBehind) this.socket.pause();
       else this.socket.resume();
     }
-    if ((isBehind && !this.#isHeld) || this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
+    if ((isBehind && !this.#isHeld) || this.#connection.isOver) this.flushSoon();
+    else if (this.#connection.canOutputWait) this.#flushLater();
+    else if (this.#connection.hasOutput) this.flushSoon();
   }
+
+  /** The timer is not cancelled when an answer comes first, which is the rule: that would cost as much as it saves. */
+  #flushLater(): void {
+    if (this.#isLateFlushComing) return;
+    this.#isLateFlushComing = true;
+    after(PING_PATIENCE_MS, this.#flushWhatWaits, { keepsAlive: false });
+  }
+
+  readonly #flushWhatWaits = (): void => {
+    this.#isLateFlushComing = false;
+    if (this.#connection.hasOutput) this.flushSoon();
+  };
 
   readonly #flush = (): void => {
     if (this.socket.destroyed || this.#isEnding) return;

@@ -8,6 +8,7 @@ import {
   MAX_FRAME_BYTES,
   DEFAULT_WINDOW_BYTES,
   Flag,
+  FRAME_HEAD_BYTES,
   FrameType,
   MAX_WINDOW_BYTES,
   PREFACE,
@@ -52,6 +53,8 @@ const MAX_GREETING_TICKS = 120;
 /** How long a client that is asked to go elsewhere may take to notice (grpc-go waits as long). */
 const DRAIN_TICKS = 5;
 
+const PING_FRAME_BYTES = FRAME_HEAD_BYTES + 8;
+
 const NOTHING = new Uint8Array(0);
 const KEEPALIVE_MARK = new Uint8Array(8);
 const DRAIN_MARK = Uint8Array.of(0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67);
@@ -79,6 +82,7 @@ export class Connection<Owner> {
   #block: HeaderBlock | undefined;
   #receiveWindow = CONNECTION_WINDOW_BYTES;
   #drainTicks: number | undefined;
+  #hasPingAnswer = false;
   #isRefusing = false;
   #isClosed = false;
   /** Events that this `advance` has had; large headers count for several. */
@@ -140,9 +144,18 @@ export class Connection<Owner> {
     return this.#output.length > 0 || this.streams.sender.isReady;
   }
 
+  /** Whether all of it is the answer to one ping, and requests are under way whose answers it could go with. */
+  get canOutputWait(): boolean {
+    const { streams } = this;
+    return (
+      this.#hasPingAnswer && this.#output.length === PING_FRAME_BYTES && streams.size > 0 && !streams.sender.isReady
+    );
+  }
+
   /** What can be sent now, a bounded part of it if much waits; to be called again when the socket has taken it. */
   take(): readonly Uint8Array[] {
     this.streams.sender.pump();
+    this.#hasPingAnswer = false;
     return this.#output.take();
   }
 
@@ -390,6 +403,7 @@ export class Connection<Owner> {
       return;
     }
     this.#output.frame(FrameType.PING, Flag.ACK, 0, mark);
+    this.#hasPingAnswer = true;
     if (this.#pings.isTooMuch(this.#nowMs, this.streams.size > 0, this.streams.progress))
       throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }

@@ -7,7 +7,7 @@ import type { RequestEvents } from "../../server/http2/request-events.ts";
 import type { Stream } from "../../server/http2/stream.ts";
 import { frame, PREFACE } from "./http2-frames.ts";
 
-const LIMITS: ConnectionLimits = {
+export const LIMITS: ConnectionLimits = {
   maxConcurrentStreams: 100,
   maxHeaderListBytes: 64 * 1024,
   streamWindowBytes: 65_535,

@@ -444,3 +444,24 @@ test("a body does not keep the frames in memory that came with it", () => {
   client.receive(request(1), frame(FRAME.data, 0, 1, new Uint8Array(4096)), frame(99, 0, 0, new Uint8Array(16_000)));
   expect(kept).toEqual([4096]);
 });
+
+test("the answer to one ping can wait for that of a request, and nothing else can", () => {
+  const ping = frame(FRAME.ping, 0, 0, new Uint8Array(8));
+  const client = greeted();
+  const canWaitAfter = (...frames: readonly Uint8Array[]): boolean => {
+    const { canOutputWait } = client.receive(...frames).connection;
+    client.sent();
+    return canOutputWait;
+  };
+  expect(canWaitAfter(ping)).toBe(false);
+  expect(canWaitAfter(whole(1), ping)).toBe(true);
+  expect(canWaitAfter(ping, ping)).toBe(false);
+  expect(canWaitAfter(ping, setting(4, 1000))).toBe(false);
+  // The server's own ping is as long.
+  for (let second = 0; second < 60; second++) client.connection.tick();
+  expect(client.connection.canOutputWait).toBe(false);
+  expect(client.sent()).toEqual(["PING 0"]);
+  client.connection.streams.send(client.streams.get(1)!, new Uint8Array(2000));
+  client.sent();
+  expect(canWaitAfter(ping, frame(FRAME.windowUpdate, 0, 1, number(1000)))).toBe(false);
+});
