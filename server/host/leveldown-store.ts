@@ -7,6 +7,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
+import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer, asValues } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
@@ -76,6 +77,8 @@ class LeveldownStore implements Store {
   readonly #reads = new Gate(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   #database: LevelDown;
+  /** For all writes of one slice; a large one would leave its memory in it for good. */
+  #smallBatch: LeveldownBatch;
   #reopening: Promise<void> | undefined;
   #onScanClosed: () => void = () => {};
   #lastWrite: Promise<void> = Promise.resolve();
@@ -87,6 +90,7 @@ class LeveldownStore implements Store {
   constructor(folder: string, database: LevelDown, care: StoreCare | undefined) {
     this.#folder = folder;
     this.#database = database;
+    this.#smallBatch = new LeveldownBatch(database);
     this.#care = care;
   }
 
@@ -145,21 +149,17 @@ class LeveldownStore implements Store {
 
   /** One atomic batch. LevelDB takes over its rows on the event loop: with many, others have their turn in between. */
   async #batch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
-    if (operations.reduce((bytes, operation) => bytes + costOf(operation), 0) <= SLICE_BYTES) {
-      return settle("write", this.#folder, (done) => this.#database.batch(operations.map(asBatch), { sync }, done));
-    }
-    const batch = this.#database.batch();
+    const isLarge = operations.reduce((bytes, operation) => bytes + costOf(operation), 0) > SLICE_BYTES;
+    const batch = isLarge ? new LeveldownBatch(this.#database) : this.#smallBatch;
     let bytes = 0;
     for (const operation of operations) {
-      const { key, value } = operation;
-      if (value === undefined) batch.del(key as Buffer);
-      else batch.put(key as Buffer, value as Buffer);
+      batch.add(operation);
       bytes += costOf(operation);
-      if (bytes < SLICE_BYTES) continue;
+      if (bytes <= SLICE_BYTES) continue;
       bytes = 0;
       await nextTurn();
     }
-    return settle("write", this.#folder, (done) => batch.write({ sync }, done));
+    return settle("write", this.#folder, (done) => batch.write(sync, done));
   }
 
   /** Compacting an empty range flushes the write buffer to a synced table file, and does nothing else. */
@@ -230,6 +230,7 @@ class LeveldownStore implements Store {
     await settle("close", this.#folder, (done) => this.#database.close(done));
     await this.#care?.spare.release();
     this.#database = await openDatabase(this.#folder, DATABASE);
+    this.#smallBatch = new LeveldownBatch(this.#database);
     // What had filled the disk may have been our own half-written files.
     this.#care?.spare.hold();
   }
@@ -273,14 +274,4 @@ async function sizeOf(file: string): Promise<number> {
 
 function costOf({ key, value }: StoreOperation): number {
   return Math.max(LEAST_ROW_BYTES, key.length + (value?.length ?? 0));
-}
-
-type BatchItem =
-  | { readonly type: "del"; readonly key: Buffer }
-  | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer };
-
-function asBatch({ key, value }: StoreOperation): BatchItem {
-  return value === undefined
-    ? { type: "del", key: key as Buffer }
-    : { type: "put", key: key as Buffer, value: value as Buffer };
 }

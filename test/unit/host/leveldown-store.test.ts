@@ -203,8 +203,8 @@ async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Sto
 }
 
 describe("a store that is opened again after a full disk", () => {
-  const { prototype } = createRequire(import.meta.url)("leveldown") as {
-    prototype: { _batch(rows: unknown, options: unknown, done: (error: Error) => void): void };
+  const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
+    prototype: { _write(options: unknown, done: (error: Error) => void): void };
   };
 
   afterEach(() => {
@@ -214,7 +214,7 @@ describe("a store that is opened again after a full disk", () => {
 
   /** The next write finds the disk full, the one after it does not. */
   function fillDisk(): void {
-    vi.spyOn(prototype, "_batch").mockImplementationOnce((_rows, _options, done) => {
+    vi.spyOn(prototype, "_write").mockImplementationOnce((_options, done) => {
       process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));
     });
   }
