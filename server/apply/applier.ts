@@ -34,8 +34,16 @@ export interface ApplyContext {
   readonly authRevision: bigint;
 }
 
+/** An operation that is worked out already, or the work. Most puts need no pauses, and a generator costs more than they do. */
+export type Applying = Applied | Fetching<Applied>;
+
+/** Whether nothing is left to work out. */
+export function isWorkedOut(applying: Applying): applying is Applied {
+  return "changes" in applying;
+}
+
 /** One link of the chain: guards refuse or pass on, the last one works it out. */
-export type Apply = (operation: Operation, context: ApplyContext) => Fetching<Applied>;
+export type Apply = (operation: Operation, context: ApplyContext) => Applying;
 
 /** Puts a concern in front of an applier (etcd apply/uber_applier.go: corrupt → capped → auth → quota → backend). */
 export type Guard = (next: Apply) => Apply;

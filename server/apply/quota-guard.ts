@@ -1,6 +1,6 @@
 import type { Quota } from "./quota.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
-import type { Applied, Guard } from "./applier.ts";
+import { isWorkedOut, type Applied, type Applying, type Guard } from "./applier.ts";
 
 /**
  * Notices that the database has outgrown its quota. The write is applied all the same, because the others apply
@@ -8,12 +8,12 @@ import type { Applied, Guard } from "./applier.ts";
  */
 export function quotaGuard(quota: Quota): Guard {
   return (next) => (operation, context) => {
-    const applied = next(operation, context);
-    return quota.hasRoomFor(operation) ? applied : exceeding(applied, quota.dbSize);
+    const { dbSize } = quota;
+    return quota.hasRoomFor(operation) ? next(operation, context) : exceeding(next(operation, context), dbSize);
   };
 }
 
-function* exceeding(applying: Fetching<Applied>, dbSize: number): Fetching<Applied> {
-  const applied = yield* applying;
+function* exceeding(applying: Applying, dbSize: number): Fetching<Applied> {
+  const applied = isWorkedOut(applying) ? applying : yield* applying;
   return { ...applied, fault: "no-space", facts: [...applied.facts, { kind: "quota-exceeded", dbSize }] };
 }

@@ -32,9 +32,9 @@ import type { Membership } from "../cluster/membership.ts";
 import { alarmOf } from "./alarms.ts";
 import type { Alarms } from "./alarms.ts";
 import { NOTHING } from "./applier.ts";
-import type { Applied, Apply, ApplyContext } from "./applier.ts";
+import type { Applied, Apply, ApplyContext, Applying } from "./applier.ts";
 import { applyAuth } from "./auth-operations.ts";
-import { checkSinglePut, deleteRange, put, valueOfPut } from "./kv-operations.ts";
+import { checkSinglePut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
 import type { Operation } from "./operation.ts";
 import type { Fact, ResponseMessage } from "./outcome.ts";
 import { PlainAnswers } from "./plain-answers.ts";
@@ -52,18 +52,18 @@ export interface State {
 
 /** The end of the chain: works out what the operation says. */
 export function stateApplier(state: State): Apply {
-  return function* (operation, context) {
+  return (operation, context) => {
     switch (operation.kind) {
       case "put":
-        return yield* applyPut(state, operation.request);
+        return applyPut(state, operation.request);
       case "range":
-        return context.isWaiting ? yield* applyRange(state.mvcc, operation.request) : NOTHING;
+        return context.isWaiting ? applyRange(state.mvcc, operation.request) : NOTHING;
       case "delete-range":
-        return yield* applyDeleteRange(state, operation.request);
+        return applyDeleteRange(state, operation.request);
       case "txn":
-        return yield* applyTxn(state, operation.request, context);
+        return applyTxn(state, operation.request, context);
       case "lease-revoke":
-        return yield* revoke(state, operation.request);
+        return revoke(state, operation.request);
       case "none":
         return NOTHING;
       case "compaction":
@@ -121,11 +121,18 @@ function written(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>)
   return { response, changes: txn.changes, facts: [], fault: undefined, write: () => mvcc.commit(txn) };
 }
 
-function* applyPut({ mvcc, lessor }: State, request: PutRequest): Fetching<Applied> {
+function applyPut({ mvcc, lessor }: State, request: PutRequest): Applying {
   const context = { lessor, records: mvcc };
   checkSinglePut(mvcc, context, request);
+  if (request.ignoreValue) return putAgain(mvcc, context, request);
   const txn = mvcc.beginWrite();
-  const value = request.ignoreValue ? yield* valueOfPut(txn, context, request) : request.value;
+  return written(mvcc, txn, put(txn, context, request, request.value));
+}
+
+/** A put of the value that the key has, which may have to be fetched. */
+function* putAgain(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<Applied> {
+  const txn = mvcc.beginWrite();
+  const value = yield* valueOfPut(txn, context, request);
   return written(mvcc, txn, put(txn, context, request, value));
 }
 

@@ -20,8 +20,8 @@ import { AuthStore } from "../auth/auth-store.ts";
 import { Membership } from "../cluster/membership.ts";
 import { StorageVersion } from "../cluster/storage-version.ts";
 import { Alarms } from "./alarms.ts";
-import { NOTHING } from "./applier.ts";
-import type { Applied, Apply } from "./applier.ts";
+import { isWorkedOut, NOTHING } from "./applier.ts";
+import type { Applied, Apply, ApplyContext } from "./applier.ts";
 import { authGuard } from "./auth-guard.ts";
 import { corruptGuard } from "./corrupt-guard.ts";
 import { EntryFailure } from "./entry-failure.ts";
@@ -133,9 +133,15 @@ export class StateMachine {
    */
   *apply(entry: EntryPosition, request: InternalRaftRequest | undefined, options: ApplyOptions): Fetching<Outcome> {
     assert(entry.index > this.#position.index, "no entry is applied twice");
-    const { write, response, changes, facts, fault } = request
-      ? yield* this.#workOut(entry.index, request, options)
-      : NOTHING;
+    let applied: Applied;
+    try {
+      const applying = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : NOTHING;
+      applied = isWorkedOut(applying) ? applying : yield* applying;
+    } catch (error) {
+      if (!(error instanceof DomainError)) throw new EntryFailure(error);
+      applied = { ...NOTHING, fault: error.fault };
+    }
+    const { write, response, changes, facts, fault } = applied;
     const writing = write?.();
     if (writing) yield* writing;
     this.#position = entry;
@@ -191,22 +197,6 @@ export class StateMachine {
     return { index: entry.index, revision: this.mvcc.currentRevision, ...NOTHING, fault: "not-applied" };
   }
 
-  *#workOut(index: Index, request: InternalRaftRequest, options: ApplyOptions): Fetching<Applied> {
-    const context = {
-      nowMs: options.nowMs,
-      isWaiting: options.isWaiting,
-      index,
-      username: request.header?.username ?? "",
-      authRevision: request.header?.authRevision ?? 0n,
-    };
-    try {
-      return yield* this.#apply(operationOf(request), context);
-    } catch (error) {
-      if (!(error instanceof DomainError)) throw new EntryFailure(error);
-      return { ...NOTHING, fault: error.fault };
-    }
-  }
-
   /**
    * The size survives a restart, also where rows alone would not tell it: free pages are not in them. It is written only then. Its row
    * sorts before all records, so a file of LevelDB that holds it overlaps all older ones, and its compaction writes them all again.
@@ -217,4 +207,9 @@ export class StateMachine {
     this.#writtenDbSize = dbSize;
     this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(dbSize));
   }
+}
+
+function contextOf({ index }: EntryPosition, { header }: InternalRaftRequest, options: ApplyOptions): ApplyContext {
+  const { nowMs, isWaiting } = options;
+  return { index, nowMs, isWaiting, username: header?.username ?? "", authRevision: header?.authRevision ?? 0n };
 }

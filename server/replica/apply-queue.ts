@@ -138,11 +138,11 @@ export class ApplyQueue {
     }
     // A database that came from etcd may be a little ahead of where the log says it stands.
     if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
-    const work = { entry, request: undefined, nowMs: this.#options.clock.monotonicMs() };
+    const nowMs = this.#options.clock.monotonicMs();
     try {
-      return this.#applyRequest({ entry, request: requestOf(entry), nowMs: work.nowMs });
+      return this.#applyRequest({ entry, request: requestOf(entry), nowMs });
     } catch (error) {
-      return this.#passOver(work, error);
+      return this.#passOver({ entry, request: undefined, nowMs }, error);
     }
   }
 

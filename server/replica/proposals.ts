@@ -101,6 +101,7 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
+      // Asked here: to enter `armSweep` makes the context of its closure.
       if (!this.#sweep) this.#armSweep();
       if (this.#queue.length === 1) this.#options.onQueued();
     });
