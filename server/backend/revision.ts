@@ -77,6 +77,7 @@ function readUint64(from: Uint8Array, position: number): number {
 }
 
 function readUint32(from: Uint8Array, position: number): number {
-  const [a, b, c, d] = [from[position], from[position + 1], from[position + 2], from[position + 3]];
-  return (((a as number) << 24) | ((b as number) << 16) | ((c as number) << 8) | (d as number)) >>> 0;
+  let value = 0;
+  for (let i = 0; i < 4; i++) value = value * 256 + (from[position + i] as number);
+  return value;
 }

@@ -29,8 +29,8 @@ function decodingTables(): Int16Array {
   const tables: number[] = Array.from({ length: 256 }, () => 0);
   let code = 0;
   for (let bits = 1; bits <= LONGEST; bits++) {
-    for (let symbol = 0; symbol <= END_MARK; symbol++)
-      if (CODE_BITS[symbol] === bits) enter(tables, symbol, code++, bits);
+    for (let symbol = CODE_BITS.indexOf(bits); symbol >= 0; symbol = CODE_BITS.indexOf(bits, symbol + 1))
+      enter(tables, symbol, code++, bits);
     code *= 2;
   }
   return Int16Array.from(tables);
@@ -43,12 +43,13 @@ function enter(tables: number[], symbol: number, code: number, bits: number): vo
     const at = table * 256 + (Math.floor(code / 2 ** (left - 8)) & 0xff);
     if (tables[at] === 0) {
       tables[at] = -tables.length / 256;
-      for (let i = 0; i < 256; i++) tables.push(0);
+      tables.length += 256;
+      tables.fill(0, -256);
     }
     table = -(tables[at] ?? 0);
   }
   const first = table * 256 + ((code << (8 - left)) & 0xff);
-  for (let i = 0; i < 1 << (8 - left); i++) tables[first + i] = (symbol << 4) | left;
+  tables.fill((symbol << 4) | left, first, first + (1 << (8 - left)));
 }
 
 /** The most bytes that so many encoded ones can stand for. */

@@ -32,13 +32,13 @@ export interface EntryOrigin {
 
 /** A put; undefined: the generated codec has to write it. */
 export function encodePutEntry(put: PutRequest, origin: EntryOrigin): Uint8Array | undefined {
-  if (put.$unknown || !PLAIN_NAME.test(origin.username)) return undefined;
+  if (put.$unknown || !isPlainName(origin.username)) return undefined;
   return encodeEntry(TAG.put, put, putSize(put), writePut, origin);
 }
 
 /** The same for a transaction. */
 export function encodeTxnEntry(txn: TxnRequest, origin: EntryOrigin): Uint8Array | undefined {
-  if (!PLAIN_NAME.test(origin.username)) return undefined;
+  if (!isPlainName(origin.username)) return undefined;
   const wire = wireOf(txn);
   if (wire) {
     const data = encodeEntry(TAG.txn, wire, wire.length, (writer, bytes) => writer.raw(bytes), origin);
@@ -104,7 +104,12 @@ function readOrigin(reader: WireReader): InternalRaftRequest | undefined {
     else if (tag === HEADER.authRevision) authRevision = reader.bigVarint();
     else return undefined;
   }
-  return PLAIN_NAME.test(username) ? entryOf({ id, username, authRevision }) : undefined;
+  return isPlainName(username) ? entryOf({ id, username, authRevision }) : undefined;
+}
+
+/** Most are empty, and that is known sooner. */
+function isPlainName(name: string): boolean {
+  return name === "" || PLAIN_NAME.test(name);
 }
 
 function entryOf({ id, username, authRevision }: EntryOrigin): InternalRaftRequest {

@@ -3,6 +3,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 
 
 /** What the header `grpc-timeout` says; undefined: nothing that could be read. */
 export function timeoutMsOf(header: string | readonly string[] | undefined): number | undefined {
-  const [, amount, unit = ""] = TIMEOUT.exec(typeof header === "string" ? header : "") ?? [];
+  if (typeof header !== "string") return undefined;
+  const [, amount, unit = ""] = TIMEOUT.exec(header) ?? [];
   return amount === undefined ? undefined : Number(amount) * (UNIT_MS[unit] ?? 0);
 }

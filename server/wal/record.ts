@@ -135,10 +135,11 @@ export class RecordWriter {
     const { buffer, position } = this.#writer;
     const recordBytes = position - this.#length - FRAME_HEAD_BYTES;
     const padBytes = -recordBytes & 7;
-    const view = new DataView(buffer.buffer, buffer.byteOffset + this.#length, FRAME_HEAD_BYTES);
-    view.setUint32(0, recordBytes, true);
-    view.setUint32(4, padBytes === 0 ? 0 : (0x80 | padBytes) << 24, true);
-    buffer.fill(0, position, position + padBytes);
+    const at = this.#length;
+    // 64 bits, little-endian: the length in the lower half, the padding in the last byte.
+    for (let i = 0; i < 7; i++) buffer[at + i] = i < 4 ? recordBytes >>> (8 * i) : 0;
+    buffer[at + 7] = padBytes === 0 ? 0 : 0x80 | padBytes;
+    for (let i = 0; i < padBytes; i++) buffer[position + i] = 0;
     this.#length = position + padBytes;
   }
 
@@ -153,10 +154,10 @@ export class RecordWriter {
 
 /** Reads a frame's length. */
 export function frameSize(bytes: Uint8Array, position: number): { recordBytes: number; padBytes: number } {
-  const view = new DataView(bytes.buffer, bytes.byteOffset + position, FRAME_HEAD_BYTES);
-  const top = view.getUint32(4, true);
-  const recordBytes = (top & 0x00ffffff) * 0x100000000 + view.getUint32(0, true);
-  return { recordBytes, padBytes: top >>> 31 === 1 ? (top >>> 24) & 7 : 0 };
+  let recordBytes = 0;
+  for (let i = 6; i >= 0; i--) recordBytes = recordBytes * 256 + (bytes[position + i] ?? 0);
+  const last = bytes[position + 7] ?? 0;
+  return { recordBytes, padBytes: last >= 0x80 ? last & 7 : 0 };
 }
 
 /** Reads the record in [from, to); a WireError if it is none. */

@@ -65,7 +65,11 @@ async function replaySegment(file: DiskFile, place: Place, visit: RecordVisitor)
   let crc = place.crc;
   let offset = 0;
   for (;;) {
-    const frame = await readFrame(window, offset, place.isLast);
+    const frame = readFrame(window, offset, place.isLast);
+    if (typeof frame === "number") {
+      await window.moveTo(offset, frame);
+      continue;
+    }
     if (frame === "end" || frame === "torn") return { crc, offset, isTorn: frame === "torn" };
     const record = checkRecord(frame, crc);
     if (record === undefined) {
@@ -89,8 +93,8 @@ interface Frame {
   readonly end: number;
 }
 
-/** The frame at the offset, or how the log ends there. */
-async function readFrame(window: Window, offset: number, isLast: boolean): Promise<Frame | "end" | "torn"> {
+/** The frame at the offset, how the log ends there, or how many bytes from there on the window has to hold first. */
+function readFrame(window: Window, offset: number, isLast: boolean): Frame | "end" | "torn" | number {
   if (offset >= window.size) return "end";
   const left = window.size - offset;
   const torn = (): "torn" => {
@@ -98,12 +102,13 @@ async function readFrame(window: Window, offset: number, isLast: boolean): Promi
     throw new WalError("a record is cut short", window.path, offset);
   };
   if (left < FRAME_HEAD_BYTES) return torn();
-  let at = await window.at(offset, FRAME_HEAD_BYTES);
+  const at = offset - window.start;
+  if (at + FRAME_HEAD_BYTES > window.bytes.length) return FRAME_HEAD_BYTES;
   const { recordBytes, padBytes } = frameSize(window.bytes, at);
   if (recordBytes === 0 && padBytes === 0) return "end";
   const total = FRAME_HEAD_BYTES + recordBytes + padBytes;
   if (total > left) return torn();
-  at = await window.at(offset, total);
+  if (at + total > window.bytes.length) return total;
   const from = at + FRAME_HEAD_BYTES;
   return { bytes: window.bytes, from, to: from + recordBytes, padBytes, offset, end: offset + total };
 }
@@ -143,7 +148,7 @@ function isTorn({ bytes, from, to, padBytes, offset }: Frame): boolean {
 class Window {
   readonly size: number;
   readonly #file: DiskFile;
-  #start = 0;
+  start = 0;
   bytes = new Uint8Array();
 
   constructor(file: DiskFile, size: number) {
@@ -155,14 +160,11 @@ class Window {
     return this.#file.path;
   }
 
-  /** Makes [offset, offset + length) present and says where in `bytes` it begins. The file must reach that far. */
-  async at(offset: number, length: number): Promise<number> {
-    if (offset < this.#start || offset + length > this.#start + this.bytes.length) {
-      const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
-      this.bytes = new Uint8Array(await this.#file.read(offset, wanted));
-      this.#start = offset;
-      if (this.bytes.length < length) throw new WalError("the file has become shorter", this.path, offset);
-    }
-    return offset - this.#start;
+  /** Makes [offset, offset + length) present. The file must reach that far. */
+  async moveTo(offset: number, length: number): Promise<void> {
+    const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
+    this.bytes = new Uint8Array(await this.#file.read(offset, wanted));
+    this.start = offset;
+    if (this.bytes.length < length) throw new WalError("the file has become shorter", this.path, offset);
   }
 }
