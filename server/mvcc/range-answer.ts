@@ -8,12 +8,12 @@ import { decodeRecord } from "./record-codec.ts";
 import { recordsSize, WireAnswer, writeRecords } from "./wire-answer.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { headerSize, writeHeader } from "../proto/header-codec.ts";
-import { lengthDelimitedSize, varintSize, WireWriter } from "../proto/wire.ts";
+import { headerFieldSize, writeHeaderField } from "../proto/header-codec.ts";
+import { varintSize, WireWriter } from "../proto/wire.ts";
 
 /** Records that lose their value between two pauses. */
 const SLICE_RECORDS = 2000;
-const TAG = { header: 0x0a, kvs: 0x12, more: 0x18, count: 0x20 } as const;
+const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
 /** The answer to a range. Its records are decoded only for those who look into `kvs`. */
 export class RangeAnswer extends WireAnswer implements RangeResponse {
@@ -45,7 +45,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   }
 
   *writeTo(writer: WireWriter): Slices<void> {
-    this.#writeHeader(writer);
+    if (this.header) writeHeaderField(writer, this.header);
     yield* writeRecords(writer, TAG.kvs, this.#records);
     this.#writeCounters(writer);
   }
@@ -54,7 +54,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   protected override encodeAtOnce(): Uint8Array {
     if (this.#records.length > 1 || this.#frame.strip) return super.encodeAtOnce();
     const writer = new WireWriter(borrowBuffer(this.#size()));
-    this.#writeHeader(writer);
+    if (this.header) writeHeaderField(writer, this.header);
     for (const record of this.#records) writer.bytesField(TAG.kvs, record);
     this.#writeCounters(writer);
     assert(writer.position === writer.buffer.length, "an answer is as long as was computed");
@@ -62,16 +62,9 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   }
 
   #size(): number {
-    const header = this.header ? lengthDelimitedSize(headerSize(this.header)) : 0;
+    const header = this.header ? headerFieldSize(this.header) : 0;
     const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
     return header + recordsSize(this.#records) + counters;
-  }
-
-  #writeHeader(writer: WireWriter): void {
-    if (!this.header) return;
-    writer.byte(TAG.header);
-    writer.varint(headerSize(this.header));
-    writeHeader(writer, this.header);
   }
 
   #writeCounters(writer: WireWriter): void {

@@ -1,15 +1,30 @@
 import type { ResponseHeader } from "./gen/rpc_pb.js";
-import { numberFieldSize, WireWriter } from "./wire.ts";
+import { lengthDelimitedSize, numberFieldSize, WireWriter } from "./wire.ts";
 
 const TAG = { clusterId: 0x08, memberId: 0x10, revision: 0x18, raftTerm: 0x20 } as const;
 
+/** The header is field 1 of every answer. */
+const FIELD_TAG = 0x0a;
+
+/** Bytes of a header as the field of an answer. */
+export function headerFieldSize(header: ResponseHeader): number {
+  return lengthDelimitedSize(headerSize(header));
+}
+
+/** Writes a header as the field of an answer. */
+export function writeHeaderField(writer: WireWriter, header: ResponseHeader): void {
+  writer.byte(FIELD_TAG);
+  writer.varint(headerSize(header));
+  writeHeader(writer, header);
+}
+
 /** Bytes of a header, without any prefix. */
-export function headerSize({ clusterId, memberId, revision, raftTerm }: ResponseHeader): number {
+function headerSize({ clusterId, memberId, revision, raftTerm }: ResponseHeader): number {
   return numberFieldSize(clusterId) + numberFieldSize(memberId) + numberFieldSize(revision) + numberFieldSize(raftTerm);
 }
 
 /** Writes a header as the generated codec does: zeros are left out. */
-export function writeHeader(writer: WireWriter, header: ResponseHeader): void {
+function writeHeader(writer: WireWriter, header: ResponseHeader): void {
   writer.numberField(TAG.clusterId, header.clusterId);
   writer.numberField(TAG.memberId, header.memberId);
   writer.numberField(TAG.revision, header.revision);

@@ -1,9 +1,9 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { decodeRequest } from "./decode-request.ts";
 import { PutRequestSchema, PutResponseSchema, type PutRequest, type PutResponse } from "./gen/rpc_pb.js";
-import { headerSize, writeHeader } from "./header-codec.ts";
+import { headerFieldSize, writeHeaderField } from "./header-codec.ts";
 import { plainly } from "./plainly.ts";
-import { bytesFieldSize, lengthDelimitedSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
+import { bytesFieldSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 
 /*
  * What a client sends for a put, and what it gets. Bytes and values are those of the generated codecs, at a tenth of the time.
@@ -11,7 +11,6 @@ import { bytesFieldSize, lengthDelimitedSize, numberFieldSize, type WireReader, 
  */
 
 const TAG = { key: 0x0a, value: 0x12, lease: 0x18, prevKv: 0x20, ignoreValue: 0x28, ignoreLease: 0x30 } as const;
-const RESPONSE_HEADER = 0x0a;
 
 const EMPTY = new Uint8Array(0);
 
@@ -24,11 +23,8 @@ export function decodePut(bytes: Uint8Array): PutRequest {
 export function encodePutResponse(response: PutResponse): Uint8Array {
   const { header, prevKv } = response;
   if (!header || prevKv) return toBinary(PutResponseSchema, response);
-  const length = headerSize(header);
-  const writer = new WireWriter(new Uint8Array(lengthDelimitedSize(length)));
-  writer.byte(RESPONSE_HEADER);
-  writer.varint(length);
-  writeHeader(writer, header);
+  const writer = new WireWriter(new Uint8Array(headerFieldSize(header)));
+  writeHeaderField(writer, header);
   return writer.buffer;
 }
 
