@@ -86,7 +86,7 @@ export class Consensus implements Log {
     this.#firstElection = new FirstElection(
       { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
       this.#raft,
-      { electionTicks: options.electionTicks, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
+      { ...options, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
     );
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),

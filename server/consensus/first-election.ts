@@ -5,8 +5,13 @@ import type { RawNode } from "../raft/raw-node.ts";
 /** How many ticks the first member of a new cluster hurries its election. */
 const HURRIED_TICKS = 20;
 
+/** How many ticks a member that has led tells its followers that it does no more. */
+const RETURN_TICKS = 3;
+
 /** How long things take at a start. */
 export interface StartTicks {
+  /** Without pre-votes nobody hurries back to office: a new term would depose whoever leads by now. */
+  readonly preVote: boolean;
   readonly electionTicks: number;
   /** Until each running member that misses this one has called. */
   readonly callersTicks: number;
@@ -18,7 +23,7 @@ export interface StartOfMember {
   readonly peers: readonly { readonly id: NodeId }[];
   /** It has not been a member before. */
   readonly isFresh: boolean;
-  readonly log: { readonly hardState: { readonly term: Term } };
+  readonly log: { readonly hardState: { readonly term: Term; readonly vote: NodeId } };
 }
 
 /** Decides how soon a member that starts asks for votes. */
@@ -54,8 +59,19 @@ export class FirstElection {
       // and then its peers have to tell it first (`rollback-guard`).
       if (this.#ticks === callersTicks) this.#raft.campaign();
       return;
-    }
+    } else this.#hurryReturn();
     this.#raft.tick();
+  }
+
+  /**
+   * A leader that is back within an election timeout finds its followers still waiting for it. When it asks for votes they know
+   * that they need not (`raft/election`).
+   */
+  #hurryReturn(): void {
+    const { selfId, log } = this.#start;
+    if (this.#ticks > RETURN_TICKS || !this.#timing.preVote || log.hardState.vote !== selfId) return;
+    const { leader, term } = this.#raft.basicStatus();
+    if (leader === NO_NODE && term === log.hardState.term) this.#raft.campaign();
   }
 
   /**

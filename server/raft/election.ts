@@ -47,6 +47,14 @@ export function isInLease(raft: RaftState, request: Message): boolean {
 }
 
 /**
+ * The leader itself asks for votes, so it leads no more: there is nobody to stay loyal to. Of the election timeout only the random part
+ * is left, which keeps candidates apart. etcd's raft waits for all of it.
+ */
+export function endLease(raft: RaftState): void {
+  raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTicks);
+}
+
+/**
  * Answers a vote request. Learners vote too: a member may have been promoted and not know it yet, while its
  * vote is needed to elect the leader that will tell it.
  */

@@ -4,7 +4,7 @@ import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { entriesApplied, snapshotApplied } from "./applied.ts";
 import { stepCandidate } from "./candidate.ts";
-import { campaign, handleVoteRequest, isInLease } from "./election.ts";
+import { campaign, endLease, handleVoteRequest, isInLease } from "./election.ts";
 import { stepFollower } from "./follower.ts";
 import { handleSnapshot, isKnownToLeader } from "./follower-log.ts";
 import type { Handlers } from "./handler.ts";
@@ -59,6 +59,7 @@ function stepRole(raft: RaftState, message: Message): ProposalResult {
 function enterTerm(raft: RaftState, message: Message): boolean {
   const { type, from, term } = message;
   const isVoteRequest = type === MessageType.Vote || type === MessageType.PreVote;
+  if (isVoteRequest && from === raft.leader) endLease(raft);
   if (isVoteRequest && isInLease(raft, message)) return false;
   // Pre-votes speak of a term that nobody is in yet; a refusal, though, comes from one that is ahead of us.
   if (type === MessageType.PreVote || (type === MessageType.PreVoteResp && !message.reject)) return true;

@@ -1,15 +1,17 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { FirstElection } from "../../../server/consensus/first-election.ts";
-import { RawNodeGroup } from "../raft/raw-node-group.ts";
+import { MessageType } from "../../../server/proto/raft-message.ts";
+import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 const ELECTION_TICKS = 10;
 
 /** Ticks after member 1 has started again, until it leads. */
 function ticksToLead(callersTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
-  const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3 } } };
-  const election = new FirstElection(start, group.node(1n), { electionTicks: ELECTION_TICKS, callersTicks });
+  const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3, vote: 0n } } };
+  const timing = { electionTicks: ELECTION_TICKS, callersTicks, preVote: true };
+  const election = new FirstElection(start, group.node(1n), timing);
   election.advance();
   for (let tick = 1; tick < 200; tick++) {
     election.tick();
@@ -28,4 +30,60 @@ test("one of several voters waits for its random time alone, and a learner never
   expect(ticksToLead(1, [1n, 2n, 3n])).toBeGreaterThan(1);
   expect(ticksToLead(120, [1n, 2n, 3n])).toBeLessThanOrEqual(ELECTION_TICKS + 2);
   expect(ticksToLead(3, [2n], [1n])).toBe(Infinity);
+});
+
+/** Starts a member again, and lets time pass for all until somebody leads. */
+function leaderAfterRestart(group: RawNodeGroup, id: NodeId, preVote = true) {
+  const node = group.restart(id);
+  const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };
+  const election = new FirstElection(start, node, { electionTicks: ELECTION_TICKS, callersTicks: 3, preVote });
+  for (let ticks = 1; ticks < 200; ticks++) {
+    for (const other of group.nodes.keys()) {
+      if (other === id) election.tick();
+      else group.tick(other, 1);
+      group.settle();
+    }
+    const { leader, term } = node.basicStatus();
+    if (leader !== 0n) return { leader, term, ticks };
+  }
+  throw new Error("nobody leads");
+}
+
+function ledByFirst(preVote = true): RawNodeGroup {
+  const group = new RawNodeGroup({ voters: [1n, 2n, 3n] }, { preVote });
+  group.elect(1n);
+  return group;
+}
+
+test("a leader that is back at once is elected at its first tick", () => {
+  expect(leaderAfterRestart(ledByFirst(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
+});
+
+test("if it had sent more than it had written, the others elect one of them within the timeout", () => {
+  const group = ledByFirst();
+  const storage = group.storages.get(1n)!;
+  const leader = group.node(1n);
+  leader.propose([bytes("sent, not written")]);
+  for (const message of leader.ready().messages) group.node(message.to).step(message);
+  expect(storage.lastIndex()).toBe(2);
+  const { leader: next, ticks } = leaderAfterRestart(group, 1n);
+  expect(next).not.toBe(1n);
+  expect(ticks).toBeLessThan(ELECTION_TICKS);
+});
+
+test.each([true, false])("a leader that has been replaced disturbs nobody (pre-vote: %s)", (preVote) => {
+  const group = ledByFirst(preVote);
+  group.cutOff.add(1n);
+  group.node(3n).forgetLeader();
+  group.elect(2n);
+  group.cutOff.clear();
+  const asked = group.sent.length;
+  expect(leaderAfterRestart(group, 1n, preVote)).toEqual({ leader: 2n, term: 3, ticks: 1 });
+  expect(group.sent.slice(asked).some(({ type }) => type === MessageType.Vote)).toBe(false);
+});
+
+test("a follower that asks for votes ends nobody's loyalty", () => {
+  const group = ledByFirst();
+  group.elect(2n);
+  expect(group.node(3n).basicStatus()).toMatchObject({ leader: 1n, term: 2 });
 });

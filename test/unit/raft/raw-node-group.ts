@@ -23,16 +23,18 @@ export class RawNodeGroup {
   isDropped: (message: Message) => boolean = () => false;
   /** Every message that was sent. */
   readonly sent: Message[] = [];
+  readonly #options: GroupOptions;
   #messages: Message[] = [];
 
   constructor(confState: Partial<ConfState> & { readonly voters: readonly NodeId[] }, options: GroupOptions = {}) {
+    this.#options = options;
     const full = { learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false, ...confState };
     for (const id of new Set([...full.voters, ...full.votersOutgoing, ...full.learners])) {
       const storage = new MemoryStorage();
       storage.applySnapshot({ data: undefined, metadata: { index: 1, term: 1, confState: full } });
       storage.setHardState({ term: 1, vote: 0n, commit: 1 });
       this.storages.set(id, storage);
-      this.nodes.set(id, new RawNode({ ...defaults, ...options, id, storage, random: seededRandom(Number(id)) }));
+      this.restart(id);
       this.applied.set(id, []);
       this.readStates.set(id, []);
     }
@@ -40,6 +42,13 @@ export class RawNodeGroup {
 
   node(id: NodeId): RawNode {
     return this.nodes.get(id)!;
+  }
+
+  /** Makes a member anew of what its storage holds. */
+  restart(id: NodeId): RawNode {
+    const storage = this.storages.get(id)!;
+    this.nodes.set(id, new RawNode({ ...defaults, ...this.#options, id, storage, random: seededRandom(Number(id)) }));
+    return this.node(id);
   }
 
   /** Elects a member and lets the group come to rest. */
