@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundle } from "./bundle.ts";
+import { bundle, SERVER_FOLDER } from "./bundle.ts";
+import { compileAhead } from "./compile-ahead.ts";
 import { directLauncher, launcher, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "./launcher.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
@@ -15,9 +16,9 @@ const dist = join(repositoryRoot, "dist");
 const fresh = join(repositoryRoot, "dist.new");
 /** Each executable and what it runs. */
 const COMMANDS = {
-  etcd: "lib/etcd.js",
-  etcdutl: "lib/etcdutl.js",
-  kvorum: "lib/kvorum.js",
+  etcd: `${SERVER_FOLDER}/start-etcd.js`,
+  etcdutl: `${SERVER_FOLDER}/etcdutl.js`,
+  kvorum: `${SERVER_FOLDER}/start-kvorum.js`,
   "kvorum-operator": "lib/kvorum-operator.js",
 } as const;
 
@@ -38,6 +39,9 @@ if (!process.argv.includes("--no-packages")) {
   buildClientPackage(join(fresh, "packages/client"), flags);
 }
 await bundle(fresh);
+await compileAhead(join(fresh, SERVER_FOLDER)).catch((error: unknown) => {
+  console.warn(`going on without bytecode, so members will start more slowly: ${(error as Error).message}`);
+});
 mkdirSync(join(fresh, "bin"), { recursive: true });
 const launch = process.argv.includes("--no-shell") ? directLauncher : launcher;
 for (const [command, main] of Object.entries(COMMANDS)) {

@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { rolldown, type OutputOptions, type Plugin } from "rolldown";
 
@@ -7,6 +8,7 @@ interface Program {
   readonly entries: Readonly<Record<string, string>>;
   /** Packages that stay where they are: they load native code or files beside their own, or few starts need them. */
   readonly external: RegExp;
+  readonly output: OutputOptions & { readonly dir: string };
 }
 
 /** Importing `node:http` reads all its exports, and the one for WebSockets loads `fetch` with its library. Asking for it does not. */
@@ -22,18 +24,24 @@ const SMALL_TEXT: OutputOptions = {
   minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
 
+/** Where in the build the server's files are. */
+export const SERVER_FOLDER = "lib/server";
+
 /** The executables, and the threads that they start from beside themselves. */
 const SERVER: Program = {
   entries: {
     etcd: "server/cli/etcd-main",
     etcdutl: "server/cli/etcdutl-main",
     kvorum: "server/cli/kvorum-main",
+    "compiled-program": "server/host/compiled-program",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/password-hasher-worker",
     "log-thread-worker": "server/main/log-thread-worker",
     "connection-thread-worker": "server/main/connection-thread-worker",
   },
   external: /^(leveldown|@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
+  // Only of scripts does V8 give the bytecode that it has made while they ran.
+  output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
 
 /** The executable, and the two parts of it that `npm run operator-idle` starts with an API server of its own. */
@@ -44,6 +52,7 @@ const OPERATOR: Program = {
     "run-operator": "operator/cli/run-operator",
   },
   external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|age-encryption)(\/|$)/,
+  output: { dir: "lib", format: "esm" },
 };
 
 /**
@@ -51,7 +60,7 @@ const OPERATOR: Program = {
  * again, and the member 14 MiB more. Server and operator share no file, so neither loads what only the other needs.
  */
 export async function bundle(folder: string): Promise<void> {
-  for (const { entries, external } of [SERVER, OPERATOR]) {
+  for (const { entries, external, output } of [SERVER, OPERATOR]) {
     const input = Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
     );
@@ -64,11 +73,16 @@ export async function bundle(folder: string): Promise<void> {
     });
     await built.write({
       ...SMALL_TEXT,
-      dir: join(folder, "lib"),
-      format: "esm",
+      ...output,
+      dir: join(folder, output.dir),
       sourcemap: true,
       chunkFileNames: "[name]-[hash].js",
     });
     await built.close();
+  }
+  writeFileSync(join(folder, SERVER_FOLDER, "package.json"), '{ "type": "commonjs" }\n');
+  for (const name of ["etcd", "kvorum"]) {
+    const start = `new (require("./compiled-program.js").CompiledProgram)(__dirname).require("./${name}.js");\n`;
+    writeFileSync(join(folder, SERVER_FOLDER, `start-${name}.js`), start);
   }
 }

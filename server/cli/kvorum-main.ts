@@ -2,4 +2,4 @@ import { tuneCollector } from "../host/tune-collector.ts";
 import { kvorumMain } from "./kvorum.ts";
 
 tuneCollector();
-await kvorumMain(process.argv.slice(2));
+void kvorumMain(process.argv.slice(2));

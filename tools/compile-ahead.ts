@@ -1,0 +1,84 @@
+import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { NODE_FLAGS } from "./launcher.ts";
+
+const READY = "ready to serve client requests";
+const TIMEOUT_MS = 60_000;
+/** Sockets in the members' folder: no port has to be free. */
+const PEER_URLS = { a: "unix://localhost:1", b: "unix://localhost:2" } as const;
+const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as const;
+
+/** Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/tune-collector` sets none. */
+const REHEARSAL = `
+  require("node:v8").setFlagsFromString = globalThis.gc = () => {};
+  const folder = process.argv[1];
+  const program = new (require(folder + "/compiled-program.js").CompiledProgram)(folder);
+  process.on("message", () => {
+    program.save();
+    process.send("saved");
+  });
+  program.require("./etcd.js");`;
+
+/**
+ * Leaves beside the bundled server the bytecode of what a member runs until it serves (`host/compiled-program`): two members found a
+ * cluster, and one is killed and started again.
+ */
+export async function compileAhead(programFolder: string): Promise<void> {
+  const cwd = mkdtempSync(join(tmpdir(), "kvorum-build-"));
+  const other = startMember("b", programFolder, cwd);
+  try {
+    for (let start = 0; start < 2; start++) {
+      const member = startMember("a", programFolder, cwd);
+      try {
+        await saveWhenReady(member);
+      } finally {
+        await kill(member);
+      }
+    }
+  } finally {
+    await kill(other);
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}
+
+function startMember(name: keyof typeof PEER_URLS, programFolder: string, cwd: string): ChildProcess {
+  const flags = [
+    `--name=${name}`,
+    `--initial-cluster=a=${PEER_URLS.a},b=${PEER_URLS.b}`,
+    `--listen-peer-urls=${PEER_URLS[name]}`,
+    `--initial-advertise-peer-urls=${PEER_URLS[name]}`,
+    `--listen-client-urls=${CLIENT_URLS[name]}`,
+    `--advertise-client-urls=${CLIENT_URLS[name]}`,
+    "--heartbeat-interval=20",
+    "--election-timeout=200",
+  ];
+  // Without the environment, whose ETCD_* and NODE_OPTIONS are meant for others.
+  return spawn(process.execPath, [...NODE_FLAGS, "--eval", REHEARSAL, programFolder, ...flags], {
+    cwd,
+    env: {},
+    stdio: ["ignore", "ignore", name === "a" ? "pipe" : "ignore", "ipc"],
+    timeout: TIMEOUT_MS,
+    killSignal: "SIGKILL",
+  });
+}
+
+function saveWhenReady(member: ChildProcess): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let log = "";
+    member.stderr?.setEncoding("utf8").on("data", (text: string) => {
+      const wasReady = log.includes(READY);
+      log += text;
+      if (!wasReady && log.includes(READY)) member.send("save");
+    });
+    member.on("message", () => resolve());
+    member.on("error", reject);
+    member.on("close", () => reject(new Error(`a member of the new build did not start:\n${log.slice(-2000)}`)));
+  });
+}
+
+async function kill(member: ChildProcess): Promise<void> {
+  if (member.kill("SIGKILL")) await once(member, "exit");
+}
