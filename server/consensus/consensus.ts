@@ -83,11 +83,6 @@ export class Consensus implements Log {
     const { recovered, clock, logger, members, removedIds, founders } = options;
     this.#log = logInMemory(recovered);
     this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log);
-    this.#firstElection = new FirstElection(
-      { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
-      this.#raft,
-      { ...options, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
-    );
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),
       removed: removedIds,
@@ -132,6 +127,12 @@ export class Consensus implements Log {
       hasHadLeader: () => this.#hasHadLeader,
     });
     this.#rollback = new RollbackGuard({ ...options, raft: this.#raft, log: this.#log, members: this.#members });
+    this.#firstElection = new FirstElection(
+      { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
+      this.#raft,
+      { ...options, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
+      this.#rollback,
+    );
     this.#network = this.#connect();
     this.#loop = this.#makeLoop();
     this.#ticker = clock.every(options.tickMs, this.#tick);

@@ -1,12 +1,13 @@
 import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
+import type { RollbackGuard } from "./rollback-guard.ts";
 
 /** How many ticks the first member of a new cluster hurries its election. */
 const HURRIED_TICKS = 20;
 
-/** How many ticks a member that has led tells its followers that it does no more. */
-const RETURN_TICKS = 3;
+/** How often a member that has led tells its followers that it does no more. */
+const RETURN_CALLS = 3;
 
 /** How long things take at a start. */
 export interface StartTicks {
@@ -31,9 +32,12 @@ export class FirstElection {
   readonly #start: StartOfMember;
   readonly #raft: RawNode;
   readonly #timing: StartTicks;
+  readonly #guard: Pick<RollbackGuard, "hasMetAll">;
   #ticks = 0;
+  #returnCalls = 0;
 
-  constructor(start: StartOfMember, raft: RawNode, timing: StartTicks) {
+  constructor(start: StartOfMember, raft: RawNode, timing: StartTicks, guard: Pick<RollbackGuard, "hasMetAll">) {
+    this.#guard = guard;
     this.#start = start;
     this.#raft = raft;
     this.#timing = timing;
@@ -59,7 +63,11 @@ export class FirstElection {
       // and then its peers have to tell it first (`rollback-guard`).
       if (this.#ticks === callersTicks) this.#raft.campaign();
       return;
-    } else this.#hurryReturn();
+    } else if (this.#ticks <= callersTicks + RETURN_CALLS && this.#isReturning()) {
+      // Its followers will vote at once, so whoever knows that it runs on an older copy has to be heard before.
+      if (this.#guard.hasMetAll) this.#hurryReturn();
+      else if (this.#ticks <= callersTicks) return;
+    }
     this.#raft.tick();
   }
 
@@ -68,10 +76,14 @@ export class FirstElection {
    * that they need not (`raft/election`).
    */
   #hurryReturn(): void {
+    if (this.#timing.preVote && this.#returnCalls++ < RETURN_CALLS) this.#raft.campaign();
+  }
+
+  /** Whether it may have led before this start, and has heard of no successor. */
+  #isReturning(): boolean {
     const { selfId, log } = this.#start;
-    if (this.#ticks > RETURN_TICKS || !this.#timing.preVote || log.hardState.vote !== selfId) return;
     const { leader, term } = this.#raft.basicStatus();
-    if (leader === NO_NODE && term === log.hardState.term) this.#raft.campaign();
+    return log.hardState.vote === selfId && leader === NO_NODE && term === log.hardState.term;
   }
 
   /**

@@ -56,6 +56,11 @@ export class RollbackGuard implements LogComparison {
     return !this.#isOn || this.#otherVoters().length > 0;
   }
 
+  /** Whether each other voter has had its say on this member's log. */
+  get hasMetAll(): boolean {
+    return this.#otherVoters().every((id) => this.#ends.has(id));
+  }
+
   end(): LogEnd {
     const { raft, log } = this.#options;
     return {

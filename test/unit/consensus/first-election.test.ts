@@ -5,13 +5,14 @@ import { MessageType } from "../../../server/proto/raft-message.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 const ELECTION_TICKS = 10;
+const CALLERS_TICKS = 12;
 
 /** Ticks after member 1 has started again, until it leads. */
 function ticksToLead(callersTicks: number, voters: readonly NodeId[], learners: readonly NodeId[] = []): number {
   const group = new RawNodeGroup({ voters, learners }, { preVote: true });
   const start = { selfId: 1n, peers: [], isFresh: false, log: { hardState: { term: 3, vote: 0n } } };
   const timing = { electionTicks: ELECTION_TICKS, callersTicks, preVote: true };
-  const election = new FirstElection(start, group.node(1n), timing);
+  const election = new FirstElection(start, group.node(1n), timing, { hasMetAll: true });
   election.advance();
   for (let tick = 1; tick < 200; tick++) {
     election.tick();
@@ -33,11 +34,15 @@ test("one of several voters waits for its random time alone, and a learner never
 });
 
 /** Starts a member again, and lets time pass for all until somebody leads. */
-function leaderAfterRestart(group: RawNodeGroup, id: NodeId, preVote = true) {
+function leaderAfterRestart(group: RawNodeGroup, id: NodeId, { preVote = true, allMetAtTick = 1 } = {}) {
   const node = group.restart(id);
   const start = { selfId: id, peers: [], isFresh: false, log: group.storages.get(id)!.initialState() };
-  const election = new FirstElection(start, node, { electionTicks: ELECTION_TICKS, callersTicks: 3, preVote });
+  const timing = { electionTicks: ELECTION_TICKS, callersTicks: CALLERS_TICKS, preVote };
+  const guard = { hasMetAll: false };
+  const election = new FirstElection(start, node, timing, guard);
+  election.advance();
   for (let ticks = 1; ticks < 200; ticks++) {
+    guard.hasMetAll = ticks >= allMetAtTick;
     for (const other of group.nodes.keys()) {
       if (other === id) election.tick();
       else group.tick(other, 1);
@@ -59,6 +64,19 @@ test("a leader that is back at once is elected at its first tick", () => {
   expect(leaderAfterRestart(ledByFirst(), 1n)).toEqual({ leader: 1n, term: 3, ticks: 1 });
 });
 
+test("it waits for every voter, since one may know that it runs on an older copy", () => {
+  expect(leaderAfterRestart(ledByFirst(), 1n, { allMetAtTick: 5 })).toEqual({ leader: 1n, term: 3, ticks: 5 });
+});
+
+test("for a voter that stays away it waits as long as calls take, and then stands as any other", () => {
+  const group = ledByFirst();
+  group.cutOff.add(3n);
+  group.isDropped = ({ from, type }) => from === 2n && type === MessageType.PreVote;
+  const { leader, ticks } = leaderAfterRestart(group, 1n, { allMetAtTick: Infinity });
+  expect(leader).toBe(1n);
+  expect(ticks).toBeGreaterThan(CALLERS_TICKS);
+});
+
 test("if it had sent more than it had written, the others elect one of them within the timeout", () => {
   const group = ledByFirst();
   const storage = group.storages.get(1n)!;
@@ -78,7 +96,7 @@ test.each([true, false])("a leader that has been replaced disturbs nobody (pre-v
   group.elect(2n);
   group.cutOff.clear();
   const asked = group.sent.length;
-  expect(leaderAfterRestart(group, 1n, preVote)).toEqual({ leader: 2n, term: 3, ticks: 1 });
+  expect(leaderAfterRestart(group, 1n, { preVote })).toEqual({ leader: 2n, term: 3, ticks: 1 });
   expect(group.sent.slice(asked).some(({ type }) => type === MessageType.Vote)).toBe(false);
 });
 
