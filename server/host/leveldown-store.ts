@@ -126,7 +126,9 @@ class LeveldownStore implements Store {
     return this.#inOrder(() => this.#writeNow(operations, options.sync));
   }
 
+  /** LevelDB must not be called once it closes: that ends the process. */
   #inOrder(write: () => Promise<void>): Promise<void> {
+    if (this.#isClosed) return Promise.reject(this.#closedError("write"));
     const writing = this.#lastWrite.then(write);
     this.#lastWrite = writing;
     // Whoever waits for this very write sees the failure; the chain alone must not count as unhandled.
@@ -191,6 +193,7 @@ class LeveldownStore implements Store {
     await this.#reopening;
     // It writes before it deletes: with nothing in reserve a full disk would be the end.
     if (this.#care && !(await this.#care.spare.secure())) throw new DiskError("compact", this.#folder, noRoom());
+    if (this.#isClosed) throw this.#closedError("compact");
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const before = this.#database;
     await settle("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
@@ -207,6 +210,10 @@ class LeveldownStore implements Store {
       }
     });
     if (failure !== undefined) throw failure;
+  }
+
+  #closedError(operation: string): DiskError {
+    return new DiskError(operation, this.#folder, new Error("the store is closed"));
   }
 
   async hasRoomFor(bytes: number): Promise<boolean> {

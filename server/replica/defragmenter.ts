@@ -45,6 +45,8 @@ export class Defragmenter {
     const before = machine.sizes.dbSize;
     await this.#flusher.flush();
     await store.compact(ALL_BUCKETS).catch((error: unknown) => {
+      // A snapshot has put a store without gaps in its place, and closed this one.
+      if (this.#replica.store !== store) return;
       // The store has seen to it that it can go on: only the caller did not get what it wanted.
       if (!(error instanceof DiskError && error.isFull)) throw error;
       this.#logger.error("defragmenting has failed", { error: error.message });

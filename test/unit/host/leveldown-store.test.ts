@@ -279,3 +279,14 @@ test("a few large rows are handed over in several turns, too", async () => {
   expect(lastReadIn).toBe(1);
   await store.close();
 });
+
+test("a store that is closed refuses writes and compactions, also one that is under way", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "1")], { sync: true });
+  const compacting = store.compact(all).catch((error: unknown) => error);
+  await Promise.resolve();
+  await store.close();
+  expect(String(await compacting)).toContain("the store is closed");
+  await expect(store.write([put("b", "2")], { sync: true })).rejects.toThrow("the store is closed");
+  await expect(store.compact(all)).rejects.toThrow("the store is closed");
+});
