@@ -5,6 +5,7 @@ ARG BASE=docker.io/library/node:26-bookworm-slim
 ARG RUNTIME_BASE=${BASE}
 
 # What runs needs. It is the same for every architecture, and so is what is built: neither is made under emulation.
+# Only the bytecode of a start is the build machine's: members on another architecture pass it over, and start a little later.
 # A registry of your own, with its credentials: --secret id=npmrc,src=$HOME/.npmrc; its authority: --secret id=ca,src=FILE
 FROM --platform=${BUILDPLATFORM} ${BASE} AS production
 WORKDIR /kvorum

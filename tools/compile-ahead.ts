@@ -11,7 +11,10 @@ const TIMEOUT_MS = 60_000;
 const PEER_URLS = { a: "unix://localhost:1", b: "unix://localhost:2" } as const;
 const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as const;
 
-/** Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/tune-collector` sets none. */
+/**
+ * Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/tune-collector` sets none.
+ * It ends with a build that is interrupted.
+ */
 const REHEARSAL = `
   require("node:v8").setFlagsFromString = globalThis.gc = () => {};
   const folder = process.argv[1];
@@ -19,6 +22,10 @@ const REHEARSAL = `
   process.on("message", () => {
     program.save();
     process.send("saved");
+  });
+  process.on("disconnect", () => {
+    require("node:fs").rmSync(process.cwd(), { recursive: true, force: true, maxRetries: 3 });
+    process.kill(process.pid, "SIGKILL");
   });
   program.require("./etcd.js");`;
 
@@ -28,7 +35,8 @@ const REHEARSAL = `
  */
 export async function compileAhead(programFolder: string): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), "kvorum-build-"));
-  const other = startMember("b", programFolder, cwd);
+  // Without it the other one does not get ready, and says why.
+  const other = startMember("b", programFolder, cwd).on("error", () => {});
   try {
     for (let start = 0; start < 2; start++) {
       const member = startMember("a", programFolder, cwd);

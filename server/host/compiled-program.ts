@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { Script } from "node:vm";
+import { crc32 } from "node:zlib";
 
 /** What a file of CommonJS is, once it is wrapped. */
 type ModuleFunction = (exports: object, require: Require, module: Module, filename: string, dirname: string) => void;
@@ -10,15 +11,19 @@ type Require = (name: string) => unknown;
 interface Module {
   exports: object;
   readonly script: Script;
+  /** Of the file, and of what runs it. */
+  readonly checksum: number;
 }
 
-/** Beside a file of the program, with this after its name: V8's bytecode for it. */
+/** Beside a file of the program, with this after its name: V8's bytecode for it, behind a checksum. */
 const COMPILED = ".compiled";
+const CHECKSUM_BYTES = 4;
 
 /**
  * The bundled program in a folder, which runs from the bytecode that the build has left there (`tools/compile-ahead`). Node's own compile
  * cache is made before a file runs, so it lacks nearly all functions: V8 compiles each at its first call, a fifth of a member's start.
- * V8 refuses bytecode of another release or other flags, and then compiles as usual.
+ *
+ * Bytecode that does not fit is passed over. V8 itself looks only at its flags and the source's length, and crashes on damage.
  */
 export class CompiledProgram {
   readonly #folder: string;
@@ -44,16 +49,30 @@ export class CompiledProgram {
 
   /** Writes the bytecode of all functions that have run so far. */
   save(): void {
-    for (const [path, { script }] of this.#modules) writeFileSync(path + COMPILED, script.createCachedData());
+    for (const [path, { script, checksum }] of this.#modules) {
+      const bytecode = script.createCachedData();
+      const head = Buffer.alloc(CHECKSUM_BYTES);
+      head.writeUInt32BE(crc32(bytecode, checksum));
+      writeFileSync(path + COMPILED, Buffer.concat([head, bytecode]));
+    }
   }
 
   #run(path: string): Module {
+    const file = readFileSync(path);
+    const checksum = crc32(file, crc32(`${process.version} ${process.arch}`));
     // On the file's first line, so that stack traces count right.
-    const source = `(function (exports, require, module, __filename, __dirname) { ${readFileSync(path, "utf8")}\n})`;
-    const compiled = existsSync(path + COMPILED) ? { cachedData: readFileSync(path + COMPILED) } : {};
-    const module = { exports: {}, script: new Script(source, { filename: path, ...compiled }) };
+    const source = `(function (exports, require, module, __filename, __dirname) { ${file.toString()}\n})`;
+    const script = new Script(source, { filename: path, cachedData: bytecodeOf(path, checksum) });
+    const module = { exports: {}, script, checksum };
     this.#modules.set(path, module);
-    (module.script.runInThisContext() as ModuleFunction)(module.exports, this.require, module, path, this.#folder);
+    (script.runInThisContext() as ModuleFunction)(module.exports, this.require, module, path, this.#folder);
     return module;
   }
+}
+
+function bytecodeOf(path: string, checksum: number): Buffer | undefined {
+  if (!existsSync(path + COMPILED)) return undefined;
+  const file = readFileSync(path + COMPILED);
+  const bytecode = file.subarray(CHECKSUM_BYTES);
+  return bytecode.length > 0 && file.readUInt32BE() === crc32(bytecode, checksum) ? bytecode : undefined;
 }

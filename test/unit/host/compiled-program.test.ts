@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -44,4 +44,13 @@ test("under other flags the program runs without it", () => {
   const folder = programFolder();
   printed(folder, "program.save()");
   expect(printed(folder, "compiled + main.sum(1)", ["--expose-gc"])).toBe("false,false19900");
+});
+
+test("a changed file runs as it is now, and damaged bytecode is passed over", () => {
+  const folder = programFolder();
+  printed(folder, "program.save()");
+  const [main, other] = [join(folder, "main.js"), join(folder, "other.js.compiled")];
+  writeFileSync(main, readFileSync(main, "utf8").replace('"main"', '"MAIN"'));
+  writeFileSync(other, readFileSync(other).fill(0, 100, 200));
+  expect(printed(folder, "compiled + main.other.of")).toBe("false,falseMAIN/");
 });
