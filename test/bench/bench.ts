@@ -128,7 +128,7 @@ function caseName({ members, access }: Pick<Loads, "members" | "access">, run: B
 async function compare(loads: Loads, certificate: ClientTls): Promise<readonly CaseSummary[]> {
   const { members, access, runs } = loads;
   const cases = runs.map((run): Mutable<Case> => ({ members, access, run, etcd: [], kvorum: [], ceiling: [] }));
-  const warmUp = Math.ceil((isShort ? 6000 : 10_000) * Number(values.scale));
+  const warmUp = Math.ceil((isShort ? 6000 : 30_000) * Number(values.scale));
   const hasCeiling = access === "open" && runs.every(({ operation }) => KV.some((each) => each === operation));
   for (let round = 1; round <= rounds; round++) {
     const started = performance.now();

@@ -42,7 +42,7 @@ export class LoadedCluster implements AsyncDisposable {
     this.#tls = tls;
   }
 
-  /** `warmUp`: how many requests of each kind come before the first that counts. */
+  /** `warmUp`: how many requests of each kind come before the first that counts, at most. */
   static async start(
     binary: ServerBinary,
     { members: size, access, runs }: Loads,
@@ -83,14 +83,17 @@ export class LoadedCluster implements AsyncDisposable {
 function warmUps(runs: readonly BenchmarkRun[], total: number): readonly BenchmarkRun[] {
   const kinds = [...new Map(runs.map((run) => [run.operation, run])).values()];
   return [
-    ...kinds.map((run) => ({
-      ...run,
-      clients: Math.max(10, Math.min(run.clients, 100)),
-      connections: 10,
-      total: Math.min(total, run.total),
-    })),
+    // V8 throws compiled code away when the first connections end, so a few requests come before the many.
+    ...[total / 10, total].flatMap((most) =>
+      kinds.map((run) => ({
+        ...run,
+        clients: Math.max(10, Math.min(run.clients, 100)),
+        connections: 10,
+        total: Math.ceil(Math.min(most, run.total / 2)),
+      })),
+    ),
     // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/speed.md).
-    ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total })),
+    ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total: Math.ceil(total / 3) })),
   ];
 }
 
