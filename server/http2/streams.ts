@@ -1,4 +1,3 @@
-import { ChurnMap } from "../base/churn-map.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { DataSender } from "./data-sender.ts";
 import { DEFAULT_WINDOW_BYTES, FrameType, MAX_WINDOW_BYTES } from "./frame.ts";
@@ -7,6 +6,7 @@ import type { HeaderField } from "./header-field.ts";
 import type { Output } from "./output.ts";
 import type { RequestEvents } from "./request-events.ts";
 import { Stream } from "./stream.ts";
+import { StreamTable } from "./stream-table.ts";
 
 /** Streams that have ended here before the client knew; what still comes for them is passed over. */
 const MAX_ABANDONED = 1000;
@@ -23,9 +23,9 @@ export class Streams<Owner> {
   readonly #windowBytes: number;
   #clientWindowBytes = DEFAULT_WINDOW_BYTES;
   #begun = 0;
-  #open = new ChurnMap<number, Stream<Owner>>();
+  #open = new StreamTable<Owner>();
   /** Those that were open when the connection ended and have not been given up yet. */
-  #closed = new ChurnMap<number, Stream<Owner>>();
+  #closed = new StreamTable<Owner>();
   readonly #abandoned = new Set<number>();
 
   constructor(output: Output, events: RequestEvents<Owner>, windowBytes: number) {
@@ -58,7 +58,7 @@ export class Streams<Owner> {
   begin(id: number, isRequestOver: boolean): Stream<Owner> {
     const stream = new Stream<Owner>(id, this.#clientWindowBytes, this.#windowBytes);
     stream.isRequestOver = isRequestOver;
-    this.#open.set(id, stream);
+    this.#open.add(stream);
     this.#begun++;
     return stream;
   }
@@ -126,7 +126,7 @@ export class Streams<Owner> {
   /** The connection is gone: nothing is sent any more. Its requests hear of it by `giveUpClosed`. */
   close(): void {
     this.#closed = this.#open;
-    this.#open = new ChurnMap();
+    this.#open = new StreamTable();
     this.sender.dropAll();
   }
 
