@@ -10,6 +10,8 @@ const THREAD_POOL_SIZE = 8;
  * its collections twice as long, without more puts a second.
  */
 const SEMI_SPACE_MIB = 8;
+/** What it begins with: all that a start makes stays alive, and would be copied again each time that it grows. */
+const FIRST_SEMI_SPACE_MIB = 4;
 
 /**
  * How much of the machine's memory, or of the container's, the old generation may take. By itself V8 takes as much of a small one, and
@@ -28,6 +30,7 @@ const OPERATOR_HEAP_GROWING_PERCENT = 15;
 export const NODE_FLAGS = [
   "--no-warnings",
   "--disable-sigusr1",
+  `--min-semi-space-size=${String(FIRST_SEMI_SPACE_MIB)}`,
   `--max-semi-space-size=${String(SEMI_SPACE_MIB)}`,
   `--max-old-space-size-percentage=${String(OLD_SPACE_PERCENT)}`,
 ] as const;
@@ -68,7 +71,7 @@ if [ -z "$node" ]; then
 fi
 UV_THREADPOOL_SIZE=\${UV_THREADPOOL_SIZE:-${THREAD_POOL_SIZE}}
 MALLOC_ARENA_MAX=\${MALLOC_ARENA_MAX:-${MALLOC_ARENAS}}
-# The first start leaves the compiled program for the next ones, if it may write there.
+# What the build has not compiled, the first start leaves for the next ones, if it may write there.
 NODE_COMPILE_CACHE=\${NODE_COMPILE_CACHE:-$dist/compiled}
 export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX NODE_COMPILE_CACHE
 # Node forgets that a signal was ignored; under nohup SIGHUP is, the lowest bit of the mask.
