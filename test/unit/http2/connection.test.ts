@@ -463,5 +463,5 @@ test("the answer to one ping can wait for that of a request, and nothing else ca
   expect(client.sent()).toEqual(["PING 0"]);
   client.connection.streams.send(client.streams.get(1)!, new Uint8Array(2000));
   client.sent();
-  expect(canWaitAfter(ping, frame(FRAME.windowUpdate, 0, 1, number(1000)))).toBe(false);
+  expect(canWaitAfter(ping, frame(FRAME.window, 0, 1, number(1000)))).toBe(false);
 });
