@@ -117,7 +117,11 @@ export class SimulatedCluster {
   }
 
   #send(message: Message): void {
-    if (this.#messages.length >= MAX_MESSAGES) this.#messages.splice(this.#random.below(MAX_MESSAGES), 1);
+    if (this.#messages.length >= MAX_MESSAGES) {
+      const at = this.#random.below(MAX_MESSAGES);
+      // A database is never lost in silence: its sender would wait for good.
+      if (this.#messages[at]!.type !== MessageType.Snap) this.#messages.splice(at, 1);
+    }
     this.#messages.push(message);
   }
 
