@@ -1,5 +1,5 @@
 import { NO_NODE } from "../base/ids.ts";
-import type { Index } from "../base/ids.ts";
+import type { Index, NodeId } from "../base/ids.ts";
 import { MessageType } from "../proto/raft-message.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { send } from "./outbox.ts";
@@ -38,7 +38,7 @@ function hasCommittedInTerm(raft: RaftState): boolean {
 }
 
 function confirmRead(raft: RaftState, request: Message): void {
-  if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based") {
+  if (raft.tracker.isSingleton || raft.config.readOnly === "lease-based" || isQuorumWith(raft, request.from)) {
     answerRead(raft, request, raft.log.committed);
     return;
   }
@@ -46,6 +46,16 @@ function confirmRead(raft: RaftState, request: Message): void {
   raft.reads.add(request, raft.log.committed);
   raft.reads.acknowledge(raft.id, context);
   broadcastHeartbeat(raft, context);
+}
+
+/**
+ * Whether the leader and the member that asks are a quorum, as two of three are. Then no heartbeat is needed: the answer carries the
+ * leader's term, and a member that has seen a later one ignores it. So both were still in this term after the read began, which is
+ * all that a heartbeat would show. This holds for the asker's own read only.
+ */
+function isQuorumWith(raft: RaftState, asker: NodeId): boolean {
+  if (asker === NO_NODE || asker === raft.id) return false;
+  return raft.tracker.ackResult(new Map<NodeId, boolean>().set(raft.id, true).set(asker, true)) === "won";
 }
 
 function answerRead(raft: RaftState, request: Message, index: Index): void {

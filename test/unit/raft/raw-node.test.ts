@@ -160,6 +160,36 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(1n)!.map(({ context }) => context)).toEqual([bytes("one"), bytes("two")]);
   });
 
+  test.each([
+    ["one of three voters", three, false],
+    ["one of five voters", { voters: [1n, 2n, 3n, 4n, 5n] }, true],
+    ["a learner", { voters: [1n, 3n, 4n], learners: [2n] }, true],
+    ["a voter of one half of a joint configuration", { voters: [1n, 2n, 3n], votersOutgoing: [1n, 3n, 4n] }, true],
+  ])("of %s need heartbeats unless it is a quorum with the leader", (_, members, needsHeartbeats) => {
+    const group = new RawNodeGroup(members);
+    group.elect(1n);
+    group.sent.length = 0;
+    group.node(2n).readIndex(bytes("x"));
+    group.settle();
+    expect(group.readStates.get(2n)).toHaveLength(1);
+    expect(group.sent.some(({ type }) => type === MessageType.Heartbeat)).toBe(needsHeartbeats);
+  });
+
+  test("are not confirmed by a deposed leader that a late request reaches", () => {
+    const group = new RawNodeGroup(three, { checkQuorum: false });
+    const deposed = group.elect(1n);
+    group.cutOff.add(1n);
+    group.elect(3n).propose([bytes("x")]);
+    group.node(2n).readIndex(bytes("late"));
+    group.isDropped = ({ type }) => type === MessageType.ReadIndex;
+    group.settle();
+    group.cutOff.clear();
+    deposed.step({ ...group.sent.find(({ type }) => type === MessageType.ReadIndex)!, to: 1n });
+    group.settle();
+    expect(group.sent.at(-1)).toMatchObject({ type: MessageType.ReadIndexResp, from: 1n, to: 2n });
+    expect(group.readStates.get(2n)).toEqual([]);
+  });
+
   test("wait until a new leader has committed in its term, even if it is the only voter", () => {
     const group = new RawNodeGroup({ voters: [1n] });
     const node = group.node(1n);
