@@ -10,6 +10,7 @@ import {
   type WatchCreateRequest,
   type WatchResponse,
 } from "../proto/gen/rpc_pb.js";
+import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "./header.ts";
 import { bytesIn } from "./watch-bytes.ts";
 import { WatchPace } from "./watch-pace.ts";
@@ -19,8 +20,6 @@ import { MAX_MERGED_BYTES, WatchSender, type ResponseForm, type WatchSenderOptio
  * Bytes that may wait for a client that does not read. Then its watchers read history again later, and its requests wait.
  */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
-/** Revisions that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). */
-const MAX_MERGED = 1000;
 /** What an answer without events costs while it waits. */
 const CONTROL_BYTES = 512;
 /** Bytes that watchers may leave in the queue when they are cancelled before it is cleared of them. */
@@ -28,17 +27,15 @@ const MAX_LEFT_BYTES = MAX_QUEUED_BYTES / 4;
 /** Bytes that a stream may gather while it rests. */
 const MAX_RESTING_BYTES = MAX_QUEUED_BYTES / 4;
 
-/** One response on its way out. */
-interface Queued {
-  readonly response: WatchResponse;
-  readonly voice: WatchVoice | undefined;
-  /** An estimate. */
-  bytes: number;
-  /** Of how many revisions it tells. */
-  revisions: number;
+/** A response with events on its way out. */
+interface QueuedEvents {
+  readonly voice: WatchVoice;
+  run: EventRun;
   /** How many answers without events there had been before it. */
   readonly controls: number;
 }
+
+type Queued = QueuedEvents | { readonly voice: undefined; readonly response: WatchResponse };
 
 /** Events of several revisions that will be one response. */
 interface History {
@@ -61,7 +58,7 @@ export interface WatchVoice extends ResponseForm {
   /** What waits is not said any more. */
   isCancelled: boolean;
   /** The last response that waits: what comes next goes out in it. */
-  last: Queued | undefined;
+  last: QueuedEvents | undefined;
   /** What a pass over history has brought so far, while it lasts. */
   history: History | undefined;
 }
@@ -101,6 +98,10 @@ export class WatchQueue {
   #onRoom: () => void = () => undefined;
   /** The last one of an answer with events, until all is sent: the term may be another one later. */
   #header: { readonly revision: Revision; readonly header: ResponseHeader } | undefined;
+  /** The last one that was made, until all is sent: the next watcher often gets the same. */
+  #run: EventRun | undefined;
+  /** The same for the last one that was sent. */
+  #sent: { readonly run: EventRun; readonly events: readonly Event[] } | undefined;
   /** Answers without events so far: no event may overtake one, for it says how far its watchers have come. */
   #controls = 0;
   #sentControls = 0;
@@ -144,12 +145,12 @@ export class WatchQueue {
   push(fields: Parameters<typeof create<typeof WatchResponseSchema>>[1], revision?: Revision): void {
     const response = create(WatchResponseSchema, { ...fields, header: headerOf(this.#options.node, revision) });
     if (!response.created && !response.canceled) this.#progressAnswers++;
-    this.#enqueue({ response, voice: undefined, bytes: CONTROL_BYTES, revisions: 0, controls: ++this.#controls });
+    this.#controls++;
+    this.#enqueue({ voice: undefined, response }, CONTROL_BYTES, 0);
   }
 
   /** Events of one revision. */
   pushEvents(voice: WatchVoice, events: readonly Event[], revision: Revision): void {
-    const bytes = bytesIn(events);
     let { history } = voice;
     const isLarge = events.length > MAX_EVENTS_AT_ONCE;
     if (isLarge && history) {
@@ -158,10 +159,11 @@ export class WatchQueue {
       voice.history = emptyHistory();
     }
     if (!history || isLarge) {
-      this.#enqueueEvents(voice, events, bytes, revision);
+      this.#enqueueEvents(voice, events, revision);
       return;
     }
-    if (history.revisions === MAX_MERGED || history.bytes + bytes > MAX_MERGED_BYTES) {
+    const bytes = bytesIn(events);
+    if (history.revisions === MAX_MERGED_REVISIONS || history.bytes + bytes > MAX_MERGED_BYTES) {
       this.endPass(voice);
       history = voice.history = emptyHistory();
     }
@@ -184,7 +186,7 @@ export class WatchQueue {
     if (!history || history.events.length === 0) return;
     const { events, bytes, headerRevision } = history;
     this.#gatheredBytes -= bytes;
-    this.#enqueueEvents(voice, events, bytes, headerRevision);
+    this.#enqueueEvents(voice, events, headerRevision);
   }
 
   /** A watcher was cancelled: what waits of it is not sent, unless an answer behind it says that its client has seen it. */
@@ -208,42 +210,54 @@ export class WatchQueue {
     this.#pace.wake();
     this.#countEvents(-this.#queuedEvents);
     this.#queue.clear();
+    this.#run = this.#sent = undefined;
     this.#queuedBytes = 0;
     this.#onRoom();
   }
 
-  #enqueueEvents(voice: WatchVoice, events: readonly Event[], bytes: number, revision: Revision): void {
-    if (this.#isJoined(voice.last, events, bytes, revision)) return;
-    const response: WatchResponse = {
+  #enqueueEvents(voice: WatchVoice, events: readonly Event[], revision: Revision): void {
+    if (this.#isClosed || this.#isJoined(voice.last, events, revision)) return;
+    if (voice.queuedEvents === 0) voice.progressBefore = this.#progressAnswers;
+    const run = this.#runOf(undefined, events, revision);
+    voice.last = { voice, run, controls: this.#controls };
+    this.#enqueue(voice.last, run.bytes, run.eventCount);
+  }
+
+  /** Events for a watcher whose last response still waits go out in that, if it does not become too large. */
+  #isJoined(last: QueuedEvents | undefined, events: readonly Event[], revision: Revision): boolean {
+    if (last?.controls !== this.#controls) return false;
+    const run = this.#runOf(last.run, events, revision);
+    if (run.isOverfull) return false;
+    this.#count(last.voice, run.bytes - last.run.bytes, events.length);
+    last.run = run;
+    return true;
+  }
+
+  #runOf(before: EventRun | undefined, events: readonly Event[], revision: Revision): EventRun {
+    if (this.#run?.revision === revision && this.#run.isMadeOf(before, events)) return this.#run;
+    return (this.#run = new EventRun(before, events, revision));
+  }
+
+  /** The response that is next, which no longer counts as its watcher's. */
+  #takeResponse(queued: QueuedEvents): WatchResponse {
+    const { voice, run } = queued;
+    this.#pace.onResponse(voice);
+    if (voice.last === queued) voice.last = undefined;
+    voice.queuedBytes -= run.bytes;
+    voice.queuedEvents -= run.eventCount;
+    this.#countEvents(-run.eventCount);
+    if (this.#sent?.run !== run) this.#sent = { run, events: run.events() };
+    return {
       $typeName: "etcdserverpb.WatchResponse",
-      header: this.#headerAt(revision),
+      header: this.#headerAt(run.revision),
       watchId: voice.id,
       created: false,
       canceled: false,
       compactRevision: 0n,
       cancelReason: "",
       fragment: false,
-      events: events as Event[],
+      events: this.#sent.events as Event[],
     };
-    if (voice.queuedEvents === 0) voice.progressBefore = this.#progressAnswers;
-    voice.last = { response, voice, bytes, revisions: 1, controls: this.#controls };
-    this.#enqueue(voice.last);
-  }
-
-  /** Events for a watcher whose last response still waits go out in that, if it does not become too large. */
-  #isJoined(last: Queued | undefined, events: readonly Event[], bytes: number, revision: Revision): boolean {
-    if (!last || last.controls !== this.#controls || this.#isClosed) return false;
-    const { response } = last;
-    const isFull = last.revisions === MAX_MERGED || last.bytes + bytes > MAX_MERGED_BYTES;
-    if (isFull || response.events.length + events.length > MAX_EVENTS_AT_ONCE) return false;
-    // The first events are shared with other watchers.
-    if (last.revisions === 1) response.events = [...response.events];
-    for (const event of events) response.events.push(event);
-    response.header = this.#headerAt(revision);
-    last.revisions++;
-    last.bytes += bytes;
-    this.#count(last.voice, bytes, events.length);
-    return true;
   }
 
   /** Thousands of watchers are often told of the same revision. */
@@ -253,10 +267,10 @@ export class WatchQueue {
     return this.#header.header;
   }
 
-  #enqueue(queued: Queued): void {
+  #enqueue(queued: Queued, bytes: number, events: number): void {
     if (this.#isClosed) return;
     this.#queue.push(queued);
-    this.#count(queued.voice, queued.bytes, queued.response.events.length);
+    this.#count(queued.voice, bytes, events);
     if (this.#isPumping) return;
     this.#isPumping = true;
     this.#pump().catch(this.#options.onBug);
@@ -293,19 +307,13 @@ export class WatchQueue {
     if (rest) await rest;
     for (let head = this.#queue.take(); head !== undefined; head = this.#queue.take()) {
       const { voice } = head;
+      const bytes = head.voice ? head.run.bytes : CONTROL_BYTES;
       if (voice?.isCancelled === true) {
-        this.#leftBytes -= head.bytes;
+        this.#leftBytes -= bytes;
         continue;
       }
-      const { response, bytes } = head;
+      const response = head.voice ? this.#takeResponse(head) : head.response;
       const { length } = response.events;
-      if (voice) {
-        this.#pace.onResponse(voice);
-        if (voice.last === head) voice.last = undefined;
-        voice.queuedBytes -= bytes;
-        voice.queuedEvents -= length;
-        this.#countEvents(-length);
-      }
       this.#tallies.sentEvents += length;
       const { machine, tallies } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? tallies.startSending(length) : undefined;
@@ -318,6 +326,7 @@ export class WatchQueue {
       if (this.#hasRoom()) this.#onRoom();
     }
     this.#header = undefined;
+    this.#run = this.#sent = undefined;
     this.#sentControls = this.#controls;
     this.#isPumping = false;
   }

@@ -17,10 +17,15 @@ const EVENT_TAG = { type: 0x08, kv: 0x12, prevKv: 0x1a } as const;
 const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const;
 
 /**
- * The form on the wire of an event or a header that was sent before: it often goes to thousands of watchers. It stays with the
+ * The form on the wire of a header, an event or a list of events that was sent before: it often goes to thousands of watchers. It stays with the
  * message, which nobody changes any more; a WeakMap would cost more than the encoding.
  */
 const FORM = Symbol("form on the wire");
+
+/** Lists of up to so many bytes keep their form. Copying a longer one costs more than going through its events. */
+const MAX_KEPT_LIST_BYTES = 64 * 1024;
+
+type EventList = readonly Event[] & { [FORM]?: Uint8Array };
 
 /** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
@@ -28,10 +33,10 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   if (!header || cancelReason !== "") return toBinary(WatchResponseSchema, response);
   const headerBytes = formOfHeader(header);
   const flags = (created ? 2 : 0) + (canceled ? 2 : 0) + (fragment ? 2 : 0);
-  let size =
+  const size =
     lengthDelimitedSize(headerBytes.length) + numberFieldSize(watchId) + numberFieldSize(compactRevision) + flags;
-  for (const event of events) size += lengthDelimitedSize(formOf(event).length);
-  const writer = new WireWriter(new Uint8Array(size));
+  const eventBytes = (events as EventList)[FORM]?.length ?? sizeOfList(events);
+  const writer = new WireWriter(new Uint8Array(size + eventBytes));
   writer.byte(TAG.header);
   writer.bytes(headerBytes);
   writer.numberField(TAG.watchId, watchId);
@@ -39,11 +44,27 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   writer.flagField(TAG.canceled, canceled);
   writer.numberField(TAG.compactRevision, compactRevision);
   writer.flagField(TAG.fragment, fragment);
+  if (events.length > 1 && eventBytes <= MAX_KEPT_LIST_BYTES) writer.raw(formOfList(events, eventBytes));
+  else writeList(writer, events);
+  return writer.buffer;
+}
+
+function formOfList(events: EventList, size: number): Uint8Array {
+  return (events[FORM] ??= writeList(new WireWriter(new Uint8Array(size)), events).buffer);
+}
+
+function sizeOfList(events: readonly Event[]): number {
+  let size = 0;
+  for (const event of events) size += lengthDelimitedSize(formOf(event).length);
+  return size;
+}
+
+function writeList(writer: WireWriter, events: readonly Event[]): WireWriter {
   for (const event of events) {
     writer.byte(TAG.events);
     writer.bytes(formOf(event));
   }
-  return writer.buffer;
+  return writer;
 }
 
 function formOfHeader(header: ResponseHeader & { [FORM]?: Uint8Array }): Uint8Array {
