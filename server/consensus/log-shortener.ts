@@ -63,8 +63,11 @@ export class LogShortener {
   #lastToGo(index: Index): Index {
     const { log, catchUpEntries, catchUpBytes } = this.#options;
     const from = Math.max(index - catchUpEntries + 1, log.firstIndex());
-    const kept = from <= index ? log.entries(from, index + 1, Infinity) : undefined;
     let bytes = 0;
-    return kept?.findLast(({ data }) => (bytes += data?.length ?? 0) > catchUpBytes)?.index ?? from - 1;
+    for (let at = index; at >= from; at--) {
+      bytes += log.dataBytes(at);
+      if (bytes > catchUpBytes) return at;
+    }
+    return from - 1;
   }
 }

@@ -9,6 +9,8 @@ export function logInMemory({ snapshot, entries, hardState, appliedIndex }: Reco
   const log = new MemoryStorage();
   if (snapshot) log.applySnapshot({ data: undefined, metadata: snapshot });
   log.append(entries);
+  // Now, while no peer waits: the first entry that is applied would have all of them copied in one turn.
+  log.pack(appliedIndex);
   // What has been applied was committed, even if the WAL's last word on that is older.
   log.setHardState({ ...hardState, commit: Math.max(hardState.commit, appliedIndex) });
   return log;

@@ -225,6 +225,7 @@ export class ReadyLoop {
       entries: message.entries,
       done: () => {
         if (this.#isStopped) return;
+        this.#options.log.pack(message.entries.at(-1)?.index ?? 0);
         this.#options.onApplied();
         this.#deliver(message);
       },

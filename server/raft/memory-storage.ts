@@ -4,9 +4,10 @@ import type { Index, Term } from "../base/ids.ts";
 import type { ConfState, Entry, HardState, Snapshot, SnapshotMetadata } from "../proto/raft-message.ts";
 import { emptyConfiguration, confStateOf } from "./configuration.ts";
 import { limitEntries } from "./limit-entries.ts";
+import { PackedEntries } from "./packed-entries.ts";
 import type { Storage } from "./storage.ts";
 
-/** A Storage in an array: the whole storage in tests, the readable tail of the log beside a WAL. */
+/** A Storage in memory: the whole storage in tests, the readable tail of the log beside a WAL. */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NO_NODE, commit: 0 };
   #snapshot: Snapshot = {
@@ -15,6 +16,10 @@ export class MemoryStorage implements Storage {
   };
   /** The entry before the first: where the log was compacted. */
   #base: { readonly index: Index; readonly term: Term } = { index: 0, term: 0 };
+  /** What follows the base, up to `packedIndex`. */
+  readonly #packed = new PackedEntries();
+  #packedIndex: Index = 0;
+  /** What follows that. */
   #entries: Entry[] = [];
 
   initialState(): { readonly hardState: HardState; readonly confState: ConfState } {
@@ -24,11 +29,23 @@ export class MemoryStorage implements Storage {
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
     if (lo <= this.#base.index) return undefined;
     assert(hi <= this.lastIndex() + 1, "only entries that are there are asked for");
-    return limitEntries(this.#entries.slice(lo - this.#base.index - 1, hi - this.#base.index - 1), maxSize);
+    const first = this.#packedIndex + 1;
+    if (lo >= first) return limitEntries(this.#entries.slice(lo - first, hi - first), maxSize);
+    const packed = this.#packed.entries(lo, Math.min(hi, first), maxSize);
+    const goesOn = hi > first && lo + packed.length === first;
+    return limitEntries(goesOn ? packed.concat(this.#entries.slice(0, hi - first)) : packed, maxSize);
   }
 
   term(index: Index): Term | undefined {
-    return index === this.#base.index ? this.#base.term : this.#entries[index - this.#base.index - 1]?.term;
+    if (index > this.#packedIndex) return this.#entries[index - this.#packedIndex - 1]?.term;
+    if (index > this.#base.index) return this.#packed.term(index);
+    return index === this.#base.index ? this.#base.term : undefined;
+  }
+
+  /** Bytes of the data of an entry that is here. */
+  dataBytes(index: Index): number {
+    if (index <= this.#packedIndex) return this.#packed.dataBytes(index);
+    return must(this.#entries[index - this.#packedIndex - 1]).data?.length ?? 0;
   }
 
   firstIndex(): Index {
@@ -36,7 +53,7 @@ export class MemoryStorage implements Storage {
   }
 
   lastIndex(): Index {
-    return this.#base.index + this.#entries.length;
+    return this.#packedIndex + this.#entries.length;
   }
 
   snapshot(): Snapshot {
@@ -47,15 +64,24 @@ export class MemoryStorage implements Storage {
     this.#hardState = hardState;
   }
 
-  /** Adds entries, replacing whatever was stored from their first index on; compacted ones are left out. */
+  /** Adds entries, replacing whatever was stored from their first index on; compacted and packed ones are left out. */
   append(entries: readonly Entry[]): void {
-    const fresh = entries.filter((entry) => entry.index > this.#base.index);
+    const fresh = entries.filter((entry) => entry.index > this.#packedIndex);
     const first = fresh[0];
     if (first === undefined) return;
-    const keep = first.index - this.#base.index - 1;
+    const keep = first.index - this.#packedIndex - 1;
     assert(keep <= this.#entries.length, "a log has no gaps");
     this.#entries.length = keep;
     for (const entry of fresh) this.#entries.push(entry);
+  }
+
+  /** The entries up to an index are applied: they will not change, and will seldom be read. */
+  pack(index: Index): void {
+    const count = Math.min(index - this.#packedIndex, this.#entries.length);
+    if (count <= 0) return;
+    for (let at = 0; at < count; at++) this.#packed.push(this.#entries[at] as Entry);
+    this.#entries = this.#entries.slice(count);
+    this.#packedIndex += count;
   }
 
   /** Starts over from a snapshot; false if what is there is as new. */
@@ -64,6 +90,8 @@ export class MemoryStorage implements Storage {
     if (this.#snapshot.metadata.index >= index) return false;
     this.#snapshot = snapshot;
     this.#base = { index, term };
+    this.#packed.dropUpTo(Infinity);
+    this.#packedIndex = index;
     this.#entries = [];
     return true;
   }
@@ -81,7 +109,11 @@ export class MemoryStorage implements Storage {
   compact(index: Index): void {
     if (index <= this.#base.index) return;
     const term = must(this.term(index), "only entries that are there are compacted");
-    this.#entries = this.#entries.slice(index - this.#base.index);
+    this.#packed.dropUpTo(index);
+    if (index > this.#packedIndex) {
+      this.#entries = this.#entries.slice(index - this.#packedIndex);
+      this.#packedIndex = index;
+    }
     this.#base = { index, term };
   }
 }

@@ -1,0 +1,142 @@
+import { must } from "../base/assert.ts";
+import type { Index, Term } from "../base/ids.ts";
+import { integer } from "../base/integer.ts";
+import { entrySize } from "../proto/raft-codec.ts";
+import { EntryType, type Entry } from "../proto/raft-message.ts";
+
+const PAGE_ENTRIES = 512;
+const PAGE_BYTES = 64 * 1024;
+/** Larger data has memory of its own already, and stays there. */
+const MAX_COPIED_BYTES = PAGE_BYTES / 8;
+/** Pages that wait to be used again: 4 MiB, about what one compaction of small entries frees. */
+const MAX_SPARE_PAGES = 64;
+
+/**
+ * Consecutive entries, copied into pages that are used again. The log keeps thousands of entries for slow followers and seldom reads
+ * one. As objects they would all reach the old generation, and bring on a full collection every few thousand writes.
+ */
+export class PackedEntries {
+  readonly #pages: Page[] = [];
+  readonly #spare: Page[] = [];
+
+  /** Adds the entry that follows the last one. */
+  push(entry: Entry): void {
+    if (this.#pages.at(-1)?.add(entry) === true) return;
+    const page = this.#spare.pop() ?? new Page();
+    page.first = entry.index;
+    page.add(entry);
+    this.#pages.push(page);
+  }
+
+  /** Of an entry that is here. */
+  term(index: Index): Term {
+    return this.#pageOf(index).term(index);
+  }
+
+  /** Of an entry that is here. */
+  dataBytes(index: Index): number {
+    return this.#pageOf(index).dataBytes(index);
+  }
+
+  /** Copies of the entries from `lo` to before `hi`. They end with the first one that exceeds `maxSize` wire bytes. */
+  entries(lo: Index, hi: Index, maxSize: number): Entry[] {
+    const entries: Entry[] = [];
+    let size = 0;
+    for (let index = lo; index < hi && size <= maxSize;) {
+      const page = this.#pageOf(index);
+      const end = Math.min(hi, page.end);
+      for (const entry of page.entries(index, end)) {
+        if (size <= maxSize) entries.push(entry);
+        size += entrySize(entry);
+      }
+      index = end;
+    }
+    return entries;
+  }
+
+  /** Lets go of the entries up to an index. */
+  dropUpTo(index: Index): void {
+    const kept = this.#pages.findIndex(({ end }) => end > index + 1);
+    for (const page of this.#pages.splice(0, kept < 0 ? Infinity : kept)) {
+      page.clear();
+      if (this.#spare.length < MAX_SPARE_PAGES) this.#spare.push(page);
+    }
+    this.#pages[0]?.forgetUpTo(index);
+  }
+
+  #pageOf(index: Index): Page {
+    const pages = this.#pages;
+    let high = pages.length - 1;
+    // Most questions are about the last one.
+    let low = must(pages[high]).first <= index ? high : 0;
+    while (low < high) {
+      const middle = (low + high + 1) >> 1;
+      if (must(pages[middle]).first <= index) low = middle;
+      else high = middle - 1;
+    }
+    return must(pages[low]);
+  }
+}
+
+class Page {
+  first: Index = 0;
+  #count = 0;
+  readonly #terms = new Float64Array(PAGE_ENTRIES);
+  /** Where each entry's data begins, and where the last one's ends. */
+  readonly #starts = new Uint32Array(PAGE_ENTRIES + 1);
+  readonly #bytes = new Uint8Array(PAGE_BYTES);
+  /** Entries that are kept as they are. */
+  readonly #whole = new Map<Index, Entry>();
+
+  /** The index after its last entry. */
+  get end(): Index {
+    return this.first + this.#count;
+  }
+
+  /** False: there is no room. An empty page has room for any entry. */
+  add(entry: Entry): boolean {
+    const { type, data } = entry;
+    const isCopied = type === EntryType.Normal && data !== undefined && data.length <= MAX_COPIED_BYTES;
+    const start = this.#starts[this.#count] as number;
+    const end = isCopied ? start + data.length : start;
+    if (this.#count === PAGE_ENTRIES || end > PAGE_BYTES) return false;
+    if (isCopied) this.#bytes.set(data, start);
+    else this.#whole.set(entry.index, entry);
+    this.#terms[this.#count] = entry.term;
+    this.#starts[++this.#count] = end;
+    return true;
+  }
+
+  term(index: Index): Term {
+    return integer(this.#terms[index - this.first] as number);
+  }
+
+  dataBytes(index: Index): number {
+    return this.#whole.get(index)?.data?.length ?? this.#start(index + 1) - this.#start(index);
+  }
+
+  /** In memory of their own: the page may be used again while they are on their way. */
+  entries(lo: Index, hi: Index): Entry[] {
+    const from = this.#start(lo);
+    const bytes = this.#bytes.slice(from, this.#start(hi));
+    return Array.from({ length: hi - lo }, (_, offset) => {
+      const index = lo + offset;
+      const data = bytes.subarray(this.#start(index) - from, this.#start(index + 1) - from);
+      return this.#whole.get(index) ?? { type: EntryType.Normal, term: this.term(index), index, data };
+    });
+  }
+
+  /** Frees large entries at once, however long the rest of the page stays. */
+  forgetUpTo(index: Index): void {
+    for (const key of this.#whole.keys()) if (key <= index) this.#whole.delete(key);
+  }
+
+  clear(): void {
+    this.#count = 0;
+    this.#whole.clear();
+  }
+
+  #start(index: Index): number {
+    return this.#starts[index - this.first] as number;
+  }
+}
