@@ -1,3 +1,5 @@
+import net, { type BoundSocket } from "node:net";
+
 /** Where a listener binds: a port of an address, or a socket in the file system. */
 export type ListenTarget =
   { readonly host: string; readonly port: number; readonly reusePort?: boolean } | { readonly path: string };
@@ -9,4 +11,18 @@ export function listenTarget(
   if ("path" in url) return { path: url.path };
   const host = url.host === "localhost" ? "127.0.0.1" : url.host === "" ? "::" : url.host;
   return { host, port: url.port, reusePort: url.reusePort ?? false };
+}
+
+/**
+ * What `listen` is given for a target. An IPv4 address is bound here: `listen` would look it up first, and
+ * compile its pattern for IPv6 addresses, which takes 12 ms of a start. The first releases of Node 26 have no `BoundSocket`.
+ */
+export function boundTo(target: ListenTarget): ListenTarget | BoundSocket {
+  if (!("host" in target && net.isIPv4(target.host) && "BoundSocket" in net)) return target;
+  try {
+    return new net.BoundSocket(target);
+  } catch {
+    // `listen` fails in the same way, and says it in words.
+    return target;
+  }
 }

@@ -5,10 +5,11 @@ import { guardSocket, remoteOf } from "../ports/guard-socket.ts";
 import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
 import { HandshakeRow } from "./handshake-row.ts";
-import type { ListenTarget } from "./listen-target.ts";
+import { boundTo, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES, type SocketAccounts } from "./socket-accounts.ts";
 import { socketBeneath } from "./socket-beneath.ts";
 
+const BACKLOG = 4096;
 const HTTP2_BEGINNING = "PRI";
 /** The first byte of a TLS connection. */
 const TLS_HANDSHAKE = 0x16;
@@ -79,7 +80,7 @@ export class SharedListener {
   async listen(target: ListenTarget): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen({ ...target, backlog: 4096 }, () => {
+      this.#server.listen(boundTo(target), BACKLOG, () => {
         this.#server.off("error", reject);
         resolve();
       });

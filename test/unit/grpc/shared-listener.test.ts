@@ -40,5 +40,5 @@ test.each([
 test("two listeners share a port where both are told to, and not otherwise", async () => {
   const shared = await listen(0, true);
   expect((await listen(shared.port(), true)).port()).toBe(shared.port());
-  await expect(listen(shared.port(), false)).rejects.toThrow("EADDRINUSE");
+  await expect(listen(shared.port(), false)).rejects.toThrow("EADDRINUSE: address already in use");
 });
