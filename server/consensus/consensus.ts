@@ -130,7 +130,11 @@ export class Consensus implements Log {
     this.#firstElection = new FirstElection(
       { selfId: options.selfId, peers: founders, isFresh: options.isFresh, log: recovered },
       this.#raft,
-      { ...options, callersTicks: Math.ceil(options.callersMs / options.tickMs) },
+      {
+        preVote: options.preVote,
+        electionTicks: options.electionTicks,
+        callersTicks: Math.ceil(options.callersMs / options.tickMs),
+      },
       this.#rollback,
     );
     this.#network = this.#connect();
@@ -236,11 +240,20 @@ export class Consensus implements Log {
     this.#stuckDisk.tick();
     this.#stuckState.tick(this.#options.client.beats);
     // A leader need not stand for election, and one that was removed may still be handing over.
-    if (this.#isLeader || (!this.#removals.isInDoubt && !this.#abstention.isOn && this.#rollback.mayCampaign)) {
-      this.#firstElection.tick();
-    }
+    if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
     this.#loop.schedule();
   };
+
+  /** A member that has just started waits for a leader, and need not wait for the next tick as well. */
+  readonly #onCalled = (id: NodeId): void => {
+    if (this.#isLeader) this.#raft.sendHeartbeat(id);
+    else if (this.#mayCampaign) this.#firstElection.onCalled();
+    this.#loop.schedule();
+  };
+
+  get #mayCampaign(): boolean {
+    return !this.#removals.isInDoubt && !this.#abstention.isOn && this.#rollback.mayCampaign;
+  }
 
   #makeAwareness(): Awareness {
     const { clock, tickMs } = this.#options;
@@ -304,6 +317,7 @@ export class Consensus implements Log {
       }),
       electionTimeoutMs: this.#options.tickMs * this.#options.electionTicks,
       canPropose: (entries) => this.#canPropose(entries),
+      onCalled: this.#onCalled,
       onStepped: () => {
         this.#loop.schedule();
       },

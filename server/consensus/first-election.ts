@@ -54,29 +54,39 @@ export class FirstElection {
 
   /** Lets a tick of raft's pass. */
   tick(): void {
-    const { isFresh } = this.#start;
-    const { callersTicks } = this.#timing;
     this.#ticks++;
-    if (isFresh) this.#hurryFounding();
-    else if (this.#ticks <= callersTicks && this.#isAlone()) {
-      // An only voter needs no random wait, which keeps candidates apart. But it may run on a copy from a time when it was alone,
-      // and then its peers have to tell it first (`rollback-guard`).
-      if (this.#ticks === callersTicks) this.#raft.campaign();
-      return;
-    } else if (this.#ticks <= callersTicks + RETURN_CALLS && this.#isReturning()) {
-      // Its followers will vote at once, so whoever knows that it runs on an older copy has to be heard before.
-      if (this.#guard.hasMetAll) this.#hurryReturn();
-      else if (this.#ticks <= callersTicks) return;
-    }
+    if (this.#start.isFresh) this.#hurryFounding();
+    else if (this.#holdsAlone() || this.#holdsReturning()) return;
     this.#raft.tick();
+  }
+
+  /** A peer has come within reach. */
+  onCalled(): void {
+    if (this.#start.isFresh) this.#hurryFounding();
+  }
+
+  /**
+   * An only voter needs no random wait, which keeps candidates apart. But it may run on a copy from a time when it was alone,
+   * and then its peers have to tell it first (`rollback-guard`). True: raft's time stands still for this tick.
+   */
+  #holdsAlone(): boolean {
+    const { callersTicks } = this.#timing;
+    if (this.#ticks > callersTicks || !this.#isAlone()) return false;
+    if (this.#ticks === callersTicks) this.#raft.campaign();
+    return true;
   }
 
   /**
    * A leader that is back within an election timeout finds its followers still waiting for it. When it asks for votes they know
-   * that they need not (`raft/election`).
+   * that they need not (`raft/election`), and vote at once. So whoever knows that it runs on an older copy has to be heard before.
+   * True: raft's time stands still for this tick.
    */
-  #hurryReturn(): void {
-    if (this.#timing.preVote && this.#returnCalls++ < RETURN_CALLS) this.#raft.campaign();
+  #holdsReturning(): boolean {
+    const { callersTicks, preVote } = this.#timing;
+    if (this.#ticks > callersTicks + RETURN_CALLS || !this.#isReturning()) return false;
+    if (!this.#guard.hasMetAll) return this.#ticks <= callersTicks;
+    if (preVote && this.#returnCalls++ < RETURN_CALLS) this.#raft.campaign();
+    return false;
   }
 
   /** Whether it may have led before this start, and has heard of no successor. */
@@ -88,7 +98,7 @@ export class FirstElection {
 
   /**
    * Nobody leads a new cluster yet, and its members have nothing to wait for: the one with the smallest id asks for votes
-   * at every tick until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
+   * at every tick, and when a peer calls, until somebody leads. A pre-vote that fails because the others are not up yet harms nobody.
    */
   #hurryFounding(): void {
     const { peers, selfId, log } = this.#start;

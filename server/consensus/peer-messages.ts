@@ -36,6 +36,7 @@ export interface PeerMessagesOptions {
   readonly otherData: OtherData;
   /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
+  readonly onCalled: (id: NodeId) => void;
   /** Raft was told something. */
   readonly onStepped: () => void;
   /** A message breaks raft: the process has to end. */
@@ -95,6 +96,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       raft.forgetProgress(id);
       removals.onJoinedAgain(id);
     },
+    onCalled: options.onCalled,
     onHangUp: (id) => {
       proposals.hangUp(id);
     },

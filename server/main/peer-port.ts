@@ -88,7 +88,10 @@ export class PeerPort {
   start(answer: HttpAnswer): void {
     const handler = guardRequests(this.#guard, answer);
     this.#server.off("request", this.#onEarly).on("request", handler);
-    for (const [request, response] of this.#early.splice(0)) handler(request, response);
+    // Not at once: the log starts the port while it is still being put together.
+    queueMicrotask(() => {
+      for (const [request, response] of this.#early.splice(0)) handler(request, response);
+    });
     this.#logger.info("serving peer traffic", { address: this.#config.listenPeerUrls.map((url) => url.text) });
   }
 

@@ -54,6 +54,8 @@ export interface PeerHandlers extends PeerQuestions {
   onOtherData(peer: NodeId, difference: DataDifference): void;
   /** A member has joined again with an empty disk, which its cluster can do without. */
   onJoinedAgain(peer: NodeId): void;
+  /** A peer has opened its stream: it hears this member from now on. */
+  onCalled(id: NodeId): void;
   /** A peer has hung up, which may mean that what it proposed is wanted no more. */
   onHangUp(id: NodeId): void;
   /** Whether there is a leader. */

@@ -21,6 +21,7 @@ import type { Ready, SoftState } from "./ready.ts";
 import { becomeFollower } from "./roles.ts";
 import { progressStatus } from "./status.ts";
 import type { BasicStatus, ProgressStatus, Status } from "./status.ts";
+import { sendHeartbeat } from "./replication.ts";
 import { step } from "./step.ts";
 import { storageAppend, storageAppendResponse, storageApply, storageApplyResponse } from "./storage-messages.ts";
 import { applyConfChange, switchTo } from "./switch-configuration.ts";
@@ -148,6 +149,11 @@ export class RawNode {
   /** Knows of no leader any more, so that this follower may vote at once. */
   forgetLeader(): void {
     this.#step({ type: MessageType.ForgetLeader, to: NO_NODE });
+  }
+
+  /** A leader sends a member a heartbeat before it is due. Other roles do nothing. */
+  sendHeartbeat(to: NodeId): void {
+    if (this.#raft.role === "leader") sendHeartbeat(this.#raft, to, this.#raft.reads.lastContext);
   }
 
   /** Messages to this member could not be delivered. */

@@ -181,6 +181,7 @@ export class PeerNetwork implements Network {
     const peer = this.#peers.get(id);
     if (!peer?.isStarted || !this.#options.handlers.isKnown(id)) return false;
     peer.attach(kind, response);
+    if (kind === "message") this.#options.handlers.onCalled(id);
     return true;
   }
 

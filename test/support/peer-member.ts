@@ -89,6 +89,8 @@ export class RecordingHandlers implements PeerHandlers {
     this.wasRemoved = true;
   }
   onJoinedAgain(): void {}
+  onCalled(): void {}
+
   onHangUp(): void {}
   isLed(): boolean {
     return false;

@@ -60,6 +60,7 @@ export class SimulatedNetwork {
     const peers = new Set<NodeId>(knownPeers.map(({ id }) => id));
     const listener: Connected = { ...joining, peers };
     this.#listeners.set(listener.handlers.selfId, listener);
+    for (const id of peers) void this.#openStreams(listener, id);
     return {
       send: (messages) => {
         for (const message of messages) if (peers.has(message.to)) this.#send(listener, message);
@@ -111,6 +112,15 @@ export class SimulatedNetwork {
       hashKv: (urls, revision, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.hashKv(revision)),
       entryOutcome: (urls, index, timeoutMs) => call(urls, timeoutMs, (handlers) => handlers.entryOutcome(index)),
     };
+  }
+
+  /** Two members that reach each other both learn of it. */
+  async #openStreams(caller: Connected, id: NodeId): Promise<void> {
+    await this.#time.pause(this.#delayMs());
+    const called = this.#listeners.get(id);
+    if (!called || !caller.process.isAlive || this.#activeSince(caller, id) === undefined) return;
+    called.handlers.onCalled(caller.handlers.selfId);
+    caller.handlers.onCalled(id);
   }
 
   async #call<T>(

@@ -105,3 +105,17 @@ test("a follower that asks for votes ends nobody's loyalty", () => {
   group.elect(2n);
   expect(group.node(3n).basicStatus()).toMatchObject({ leader: 1n, term: 2 });
 });
+
+test.each([
+  ["the first founder", 1n, true, 1n],
+  ["another founder", 2n, true, 0n],
+  ["a member that has run before", 1n, false, 0n],
+])("when a peer calls, %s (%d, fresh: %s) makes %d the leader before any tick", (_, selfId, isFresh, leader) => {
+  const voters = [1n, 2n, 3n];
+  const group = new RawNodeGroup({ voters });
+  const start = { selfId, peers: voters.map((id) => ({ id })), isFresh, log: { hardState: { term: 1, vote: 0n } } };
+  const timing = { electionTicks: ELECTION_TICKS, callersTicks: CALLERS_TICKS, preVote: true };
+  new FirstElection(start, group.node(selfId), timing, { hasMetAll: true }).onCalled();
+  group.settle();
+  expect(group.node(3n).basicStatus().leader).toBe(leader);
+});

@@ -37,3 +37,13 @@ test("every other request waits until the member serves", async () => {
   expect(await (await answer).text()).toBe("served /version");
   expect(await (await fetch(`${url}/members`)).text()).toBe("served /members");
 });
+
+test("no request is served before `start` has returned: the log is still being put together then", async () => {
+  const { port, url } = await bound();
+  const answer = fetch(`${url}/version`);
+  await fetch(`${url}/members`);
+  let state = "starting";
+  port.start((_, response) => void response.end(state));
+  state = "started";
+  expect(await (await answer).text()).toBe("started");
+});

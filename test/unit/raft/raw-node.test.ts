@@ -216,6 +216,18 @@ describe("linearizable reads", () => {
 });
 
 describe("leadership", () => {
+  test("is made known before a tick to a member that has started again, by the leader alone", () => {
+    const group = new RawNodeGroup(three);
+    group.elect(1n);
+    group.restart(2n);
+    group.sent.length = 0;
+    group.node(3n).sendHeartbeat(2n);
+    for (const id of [1n, 2n, 9n]) group.node(1n).sendHeartbeat(id);
+    group.settle();
+    expect(group.sent.filter(({ type }) => type === MessageType.Heartbeat)).toMatchObject([{ from: 1n, to: 2n }]);
+    expect(group.node(2n).basicStatus().leader).toBe(1n);
+  });
+
   test("is handed over to a follower that has everything", () => {
     const group = new RawNodeGroup(three);
     group.elect(1n).transferLeader(3n);
