@@ -9,17 +9,29 @@ const MAX_PART = SLAB_BYTES / 8;
 export class Slab {
   #buffer = new ArrayBuffer(0);
   #used = 0;
+  readonly #slabBytes: number;
+
+  /** `allBytes`: how much will be taken, if that is known. */
+  constructor(allBytes = Infinity) {
+    this.#slabBytes = Math.min(allBytes, SLAB_BYTES);
+  }
 
   /** A zeroed array of this length. */
   take(length: number): Uint8Array {
     if (length > MAX_PART) return new Uint8Array(length);
     if (this.#used + length > this.#buffer.byteLength) {
-      this.#buffer = new ArrayBuffer(SLAB_BYTES);
+      this.#buffer = new ArrayBuffer(this.#slabBytes);
       this.#used = 0;
     }
     const part = new Uint8Array(this.#buffer, this.#used, length);
     this.#used += length;
     return part;
+  }
+
+  copyOf(bytes: Uint8Array): Uint8Array {
+    const copy = this.take(bytes.length);
+    copy.set(bytes);
+    return copy;
   }
 }
 
@@ -35,4 +47,16 @@ export function keptPart(bytes: Uint8Array, from: number, to: number): Uint8Arra
 /** The same bytes in memory of their own, if they are a part of something larger. */
 export function detached(bytes: Uint8Array): Uint8Array {
   return bytes.byteLength === bytes.buffer.byteLength ? bytes : bytes.slice();
+}
+
+/**
+ * Many arrays that are to be kept for a while. Small ones with memory of their own, as leveldown makes them, become parts of slabs: V8 stops
+ * the event loop to free old buffers one by one.
+ */
+export function packed(arrays: readonly Uint8Array[]): Uint8Array[] {
+  const slab = new Slab(arrays.reduce((sum, { length }) => sum + length, 0));
+  return arrays.map((bytes) => {
+    if (bytes.length > MAX_PART || bytes.byteLength < bytes.buffer.byteLength) return bytes;
+    return slab.copyOf(bytes);
+  });
 }

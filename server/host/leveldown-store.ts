@@ -8,7 +8,7 @@ import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
-import { asBuffer, asValues } from "./leveldown-bytes.ts";
+import { asBuffer, asBytes } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
@@ -101,10 +101,8 @@ class LeveldownStore implements Store {
         this.#database.getMany(keys as Buffer[], done as never),
       ).catch((error: unknown) => this.#unreadable(error)),
     );
-    const length = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
-    const found = asValues(values, length);
-    collectYoungAfter(length);
-    return found;
+    collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
+    return values.map((value) => value && asBytes(value));
   }
 
   /** Waits outside the gate while the database is opened again: the scans that have to end first go through it. */

@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { detached } from "../base/slab.ts";
+import { packed } from "../base/slab.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 
 /**
@@ -16,11 +16,16 @@ export const LEAST_CLAIM_BYTES = 64 * 1024;
 /** The records that memory holds. */
 export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;
+  /** Whether to keep the records of a large read, of which this is the first that memory lacks. */
+  admits(first: RevisionKey): boolean;
+  /** Keeps a copy of a record that was fetched. */
   remember(revision: RevisionKey, record: Uint8Array): void;
 }
 
 /** Records that are fetched at a time. */
 const BATCH = 512;
+/** From so many on, records that are fetched together make a large read. */
+const MANY = 32;
 /** Batches between two pauses where memory has them all. */
 const CACHED_BATCHES = 4;
 /**
@@ -32,10 +37,12 @@ const MAX_REMEMBERED_BYTES = 4 * 1024 * 1024;
 /** What one read may still leave in memory. */
 export interface MemoryAllowance {
   bytes: number;
+  /** Whether the cache has been asked if it wants this read. */
+  isJudged: boolean;
 }
 
 export function memoryAllowance(): MemoryAllowance {
-  return { bytes: MAX_REMEMBERED_BYTES };
+  return { bytes: MAX_REMEMBERED_BYTES, isJudged: false };
 }
 
 /** The records of revisions that the index has named; many are gathered in slices. A read in several parts has one allowance. */
@@ -44,16 +51,27 @@ export function* recordsOf(
   revisions: readonly RevisionKey[],
   allowance = memoryAllowance(),
 ): Fetching<readonly Uint8Array[]> {
-  if (revisions.length <= BATCH) {
-    const records = yield* batchOf(cache, revisions, allowance);
-    return records;
-  }
+  if (revisions.length < MANY) return yield* batchOf(cache, revisions, allowance);
   const all: Uint8Array[] = [];
-  for (let from = 0; from < revisions.length; from += BATCH) {
-    if (from > 0 && from % (CACHED_BATCHES * BATCH) === 0) yield;
-    for (const record of yield* batchOf(cache, revisions.slice(from, from + BATCH), allowance)) all.push(record);
-  }
+  for (const batch of batchesOf(cache, revisions, allowance)) all.push(...packed(yield* batch));
   return all;
+}
+
+/** The same for a reader who keeps no record: reads of some at a time, in their order. */
+export function* batchesOf(
+  cache: RecordCache,
+  revisions: readonly RevisionKey[],
+  allowance = memoryAllowance(),
+): Generator<Fetching<readonly Uint8Array[]>> {
+  for (let from = 0; from < revisions.length; from += BATCH) {
+    const batch = batchOf(cache, revisions.slice(from, from + BATCH), allowance);
+    yield from > 0 && from % (CACHED_BATCHES * BATCH) === 0 ? afterPause(batch) : batch;
+  }
+}
+
+function* afterPause<T>(work: Fetching<T>): Fetching<T> {
+  yield;
+  return yield* work;
 }
 
 function* batchOf(
@@ -65,15 +83,26 @@ function* batchOf(
   if (isComplete(records)) return records;
   const missing = revisions.filter((_, at) => records[at] === undefined);
   const fetched = must(yield missing, "records that are asked for come");
-  for (const [at, revision] of missing.entries()) {
-    if (allowance.bytes <= 0) break;
-    const record = must(fetched[at]);
-    allowance.bytes -= record.length;
-    // It may be a view on all that was fetched with it, and be the only one of these that memory lacks by now.
-    cache.remember(revision, detached(record));
-  }
+  remember(cache, missing, fetched, allowance);
   let next = 0;
   return records.map((record) => record ?? must(fetched[next++], "what is missing was fetched"));
+}
+
+function remember(
+  cache: RecordCache,
+  revisions: readonly RevisionKey[],
+  records: readonly Uint8Array[],
+  allowance: MemoryAllowance,
+): void {
+  if (revisions.length >= MANY && !allowance.isJudged) {
+    allowance.isJudged = true;
+    if (!cache.admits(must(revisions[0]))) allowance.bytes = 0;
+  }
+  for (let at = 0; at < revisions.length && allowance.bytes > 0; at++) {
+    const record = must(records[at]);
+    allowance.bytes -= record.length;
+    cache.remember(must(revisions[at]), record);
+  }
 }
 
 function isComplete(records: readonly (Uint8Array | undefined)[]): records is readonly Uint8Array[] {

@@ -19,6 +19,7 @@ import type { RangeView } from "./range-plan.ts";
 import { encodeRevision, rowKey } from "../backend/revision.ts";
 import type { RevisionKey } from "../backend/revision.ts";
 import { TreeIndex } from "./tree-index.ts";
+import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type WriteTargets } from "./write-txn.ts";
 
@@ -50,6 +51,7 @@ export class Mvcc implements RangeView, RecordCache {
   readonly #buffer: WriteBuffer;
   readonly #sizes: SizeAccounting;
   readonly #cache: ValueCache;
+  readonly #doorkeeper = new Doorkeeper();
   readonly #hashes = new CompactionHashes();
   readonly #tallies: MvccTallies;
   readonly #targets: WriteTargets;
@@ -139,9 +141,13 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#buffer.getRevision(main, sub) ?? this.#cache.get(main, sub);
   }
 
+  admits(first: RevisionKey): boolean {
+    return this.#doorkeeper.admits(first);
+  }
+
   /** What was read from the store goes into the cache. */
   remember(revision: RevisionKey, record: Uint8Array): void {
-    this.#cache.set(revision.main, revision.sub, record);
+    this.#cache.setCopy(revision.main, revision.sub, record);
   }
 
   /** The value that a key had at a revision; for an event's prev_kv ask for mod_revision − 1. Undefined if none or compacted. */

@@ -1,10 +1,18 @@
-import { assert } from "../base/assert.ts";
+import { assert, must } from "../base/assert.ts";
 import { borrowBuffer } from "../base/lent-buffer.ts";
 import type { Slices } from "../base/slices.ts";
-import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type MemoryAllowance, type RecordCache } from "./fetching.ts";
+import {
+  batchesOf,
+  LEAST_CLAIM_BYTES,
+  recordsOf,
+  type Fetching,
+  type MemoryAllowance,
+  type RecordCache,
+} from "./fetching.ts";
 import { recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
+import { RecordSheet } from "./record-sheet.ts";
 import { recordsSize, WireAnswer, writeRecords } from "./wire-answer.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
@@ -13,6 +21,8 @@ import { varintSize, WireWriter } from "../proto/wire.ts";
 
 /** Records that lose their value between two pauses. */
 const SLICE_RECORDS = 2000;
+/** Fewer records are garbage before they grow old. */
+const LEAST_SHEET_RECORDS = 256;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
 /** The answer to a range. Its records are decoded only for those who look into `kvs`. */
@@ -23,13 +33,16 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   readonly count: bigint;
   readonly #frame: RangeFrame;
   #records: readonly Uint8Array[];
+  /** In the place of records. */
+  readonly #sheet: RecordSheet | undefined;
   #kvs: KeyValue[] | undefined;
 
   /** The records in their order, none of them beyond the limit. */
-  constructor(frame: RangeFrame, records: readonly Uint8Array[]) {
+  constructor(frame: RangeFrame, records: readonly Uint8Array[] | RecordSheet) {
     super();
     this.#frame = frame;
-    this.#records = records;
+    this.#records = records instanceof RecordSheet ? [] : records;
+    this.#sheet = records instanceof RecordSheet ? records : undefined;
     if (frame.header) this.header = frame.header;
     this.more = frame.more;
     this.count = BigInt(frame.count);
@@ -46,13 +59,17 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
 
   *writeTo(writer: WireWriter): Slices<void> {
     if (this.header) writeHeaderField(writer, this.header);
-    yield* writeRecords(writer, TAG.kvs, this.#records);
+    yield* this.#sheet?.writeTo(writer) ?? writeRecords(writer, TAG.kvs, this.#records);
     this.#writeCounters(writer);
+  }
+
+  override release(): void {
+    this.#sheet?.release();
   }
 
   /** One record needs no pauses, and so no generators (`point-read`). */
   protected override encodeAtOnce(): Uint8Array {
-    if (this.#records.length > 1 || this.#frame.strip) return super.encodeAtOnce();
+    if (this.#records.length > 1 || this.#sheet || this.#frame.strip) return super.encodeAtOnce();
     const writer = new WireWriter(borrowBuffer(this.#size()));
     if (this.header) writeHeaderField(writer, this.header);
     for (const record of this.#records) writer.bytesField(TAG.kvs, record);
@@ -64,7 +81,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
   #size(): number {
     const header = this.header ? headerFieldSize(this.header) : 0;
     const counters = (this.more ? 2 : 0) + (this.count === 0n ? 0 : 1 + varintSize(this.#frame.count));
-    return header + recordsSize(this.#records) + counters;
+    return header + (this.#sheet?.length ?? recordsSize(this.#records)) + counters;
   }
 
   #writeCounters(writer: WireWriter): void {
@@ -74,7 +91,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
 
   #decoded(): KeyValue[] {
     const { strip } = this.#frame;
-    return this.#records.map((record) => decodeRecord(strip ? strip(record) : record));
+    return (this.#sheet?.records() ?? this.#records).map((record) => decodeRecord(strip ? strip(record) : record));
   }
 }
 
@@ -86,8 +103,18 @@ export function* answerRange(
 ): Fetching<RangeAnswer> {
   const bytes = recordBytes(needs);
   if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
+  if (!frame.strip && !frame.arrange && isMuchToFetch(cache, needs)) {
+    const sheet = new RecordSheet(TAG.kvs, needs);
+    for (const batch of batchesOf(cache, needs, allowance)) yield* sheet.add(yield* batch);
+    return new RangeAnswer(frame, sheet);
+  }
   const records = yield* recordsOf(cache, needs, allowance);
   return new RangeAnswer(frame, frame.arrange ? yield* frame.arrange(records) : records);
+}
+
+/** Judged by the last record, which is the last to be cached. What memory holds already need not be copied twice. */
+function isMuchToFetch(cache: RecordCache, needs: RangePlan["needs"]): boolean {
+  return needs.length >= LEAST_SHEET_RECORDS && cache.record(must(needs.at(-1))) === undefined;
 }
 
 /** Plans a range and answers it. */

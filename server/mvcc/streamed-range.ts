@@ -22,6 +22,10 @@ export class StreamedRange extends WireAnswer implements RangeStreamResponse {
     return lengthDelimitedSize(this.#length);
   }
 
+  override release(): void {
+    this.rangeResponse.release();
+  }
+
   *writeTo(writer: WireWriter): Slices<void> {
     writer.byte(RANGE_RESPONSE);
     writer.varint(this.#length);

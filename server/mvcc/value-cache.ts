@@ -1,5 +1,5 @@
 import type { Revision } from "../base/ids.ts";
-import { detached } from "../base/slab.ts";
+import { Slab } from "../base/slab.ts";
 import { RecordColumns } from "./record-columns.ts";
 import { RevisionMap } from "./revision-map.ts";
 
@@ -39,19 +39,28 @@ export class ValueCache {
     const record = this.#young.get(main, sub);
     if (record) return record;
     const old = this.#old.get(main, sub);
-    // A copy: the record may be a small part of a slab, which goes with the old generation.
-    if (old) this.set(main, sub, detached(old));
+    if (old) this.setCopy(main, sub, old);
     return old;
   }
 
-  /** A record is known here at most once in each generation; a record larger than half of the cache is not held. */
+  /** For a record that may be a small part of something large. Copies share slabs: V8 frees buffers one by one, while the loop waits. */
+  setCopy(main: Revision, sub: number, record: Uint8Array): void {
+    if (this.#makeRoom(main, sub, record)) this.#young.set(main, sub, this.#young.copies.copyOf(record));
+  }
+
+  /** For a record that has just been written. */
   set(main: Revision, sub: number, record: Uint8Array): void {
+    if (this.#makeRoom(main, sub, record)) this.#young.set(main, sub, record);
+  }
+
+  /** False: the young generation has the record already, or it is larger than half of the cache. */
+  #makeRoom(main: Revision, sub: number, record: Uint8Array): boolean {
     const bytes = record.length + ENTRY_OVERHEAD;
-    if (bytes > this.#maxYoungBytes || this.#young.get(main, sub)) return;
+    if (bytes > this.#maxYoungBytes || this.#young.get(main, sub)) return false;
     const maxBytes = this.#maxYoungBytes * (this.#unaskedTurns < 2 ? 1 : UNASKED_SHARE);
     if (this.#youngBytes > 0 && this.#youngBytes + bytes > maxBytes) this.#turn();
-    this.#young.set(main, sub, record);
     this.#youngBytes += bytes;
+    return true;
   }
 
   #turn(): void {
@@ -65,6 +74,7 @@ export class ValueCache {
 
 /** What is written comes in order, and is most of it. */
 class Generation {
+  readonly copies = new Slab();
   readonly #inOrder = new RecordColumns();
   readonly #others = new RevisionMap<Uint8Array>();
 

@@ -20,12 +20,16 @@ export abstract class WireAnswer {
   abstract measure(): Slices<number>;
   abstract writeTo(writer: WireWriter): Slices<void>;
 
-  /** The message on the wire. It belongs to the caller, who may give it back (`base/lent-buffer`): the next one gets another. */
+  /** The message on the wire. It belongs to the caller, who may give it back (`base/lent-buffer`). A large answer cannot be read afterwards. */
   takeWire(): Uint8Array {
     const wire = this.#wire ?? this.encodeAtOnce();
     this.#wire = undefined;
+    this.release();
     return wire;
   }
+
+  /** The answer has left: what it has borrowed goes back. */
+  release(): void {}
 
   protected encodeAtOnce(): Uint8Array {
     return atOnce(this.#write(atOnce(this.measure())));

@@ -83,7 +83,7 @@ export class TestMachine {
     if (outcome.fault !== undefined || !outcome.response) throw new Error(outcome.fault ?? "no answer");
     const message = this.resolve<Message>(outcome.response);
     if (!isMessage(message, schema)) throw new Error(`the answer is a ${message.$typeName}`);
-    if (message instanceof WireAnswer && !Buffer.from(message.takeWire()).equals(toBinary(schema, message))) {
+    if (message instanceof WireAnswer && !Buffer.from(toBinary(schema, message)).equals(message.takeWire())) {
       throw new Error("the answer's own form on the wire is another than the generated codec's");
     }
     return message;

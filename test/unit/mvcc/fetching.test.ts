@@ -1,15 +1,80 @@
+import { create, fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { recordsOf } from "../../../server/mvcc/fetching.ts";
+import type { RevisionKey } from "../../../server/backend/revision.ts";
+import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
+import { recordsOf, type Fetching } from "../../../server/mvcc/fetching.ts";
+import { readRange } from "../../../server/mvcc/range-answer.ts";
+import { ValueCache } from "../../../server/mvcc/value-cache.ts";
+import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { TestMachine } from "../../support/test-machine.ts";
+
+const NO_CACHE = { record: () => undefined, admits: () => false, remember: () => undefined };
+
+function revisions(from: number, count: number): RevisionKey[] {
+  return Array.from({ length: count }, (_, at) => ({ main: from + at, sub: 0, isTombstone: false }));
+}
+
+function fetched<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uint8Array): T {
+  let step = read.next();
+  while (!step.done) step = read.next(typeof step.value === "object" ? step.value.map(recordOf) : undefined);
+  return step.value;
+}
 
 test("a record that is remembered does not keep what was fetched with it", () => {
-  const remembered: Uint8Array[] = [];
-  const cache = { record: () => undefined, remember: (_: unknown, record: Uint8Array) => void remembered.push(record) };
-  const read = recordsOf(
-    cache,
-    [1, 2].map((main) => ({ main, sub: 0, isTombstone: false })),
-  );
-  read.next();
+  const cache = new ValueCache();
   const together = Uint8Array.of(1, 2, 3);
-  read.next([together.subarray(0, 1), together.subarray(1)]);
-  expect(remembered.map(({ buffer }) => [...new Uint8Array(buffer)])).toEqual([[1], [2, 3]]);
+  cache.setCopy(1, 0, together.subarray(1));
+  expect(cache.get(1, 0)).toEqual(Uint8Array.of(2, 3));
+  expect(cache.get(1, 0)!.buffer).not.toBe(together.buffer);
+});
+
+test("few records are remembered at once, many only when they are read again soon", () => {
+  const doorkeeper = new Doorkeeper();
+  const remembered = (from: number, count: number): number => {
+    let kept = 0;
+    const cache = { ...NO_CACHE, admits: (first: RevisionKey) => doorkeeper.admits(first), remember: () => kept++ };
+    fetched(recordsOf(cache, revisions(from, count)), () => new Uint8Array(10));
+    return kept;
+  };
+  expect([remembered(1, 31), remembered(1, 2000), remembered(2, 2000), remembered(1, 2000)]).toEqual([31, 0, 0, 2000]);
+  for (let other = 1000; other < 1200; other++) remembered(other, 40);
+  expect(remembered(1, 2000)).toBe(0);
+});
+
+test("many small records that a reader keeps share few buffers", () => {
+  const records = fetched(recordsOf(NO_CACHE, revisions(1, 2000)), ({ main }) => new Uint8Array(100).fill(main));
+  expect(records.every((record, at) => record.length === 100 && record[99] === ((at + 1) & 0xff))).toBe(true);
+  expect(new Set(records.map(({ buffer }) => buffer)).size).toBeLessThan(10);
+});
+
+/** Keys of a kilobyte, and a read of those with a prefix that finds none of them in memory. */
+function storeOfLists(cut = 0) {
+  const m = new TestMachine();
+  for (const prefix of ["a", "b"]) for (let at = 1000; at < 2200; at++) m.put(`${prefix}${at}`, prefix.repeat(at));
+  const { mvcc } = m.machine;
+  return (prefix: string) => {
+    const request = create(RangeRequestSchema, { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}~`) });
+    return fetched(readRange(mvcc, NO_CACHE, request), (revision) => mvcc.record(revision)!.subarray(cut));
+  };
+}
+
+test("a list from the store keeps its keys when its buffer has gone to the next one", () => {
+  const list = storeOfLists();
+  const first = list("a");
+  const { kvs } = first;
+  const wire = first.takeWire();
+  const second = fromBinary(RangeResponseSchema, list("b").takeWire());
+  for (const [prefix, found] of [
+    ["a", kvs],
+    ["a", fromBinary(RangeResponseSchema, wire).kvs],
+    ["b", second.kvs],
+  ] as const) {
+    const texts = found.map(({ key, value }) => Buffer.concat([key, value]).toString());
+    expect(texts).toEqual(Array.from({ length: 1200 }, (_, at) => `${prefix}${at + 1000}${prefix.repeat(at + 1000)}`));
+  }
+  expect(() => first.takeWire()).toThrow("an answer that has left is not read again");
+});
+
+test("records that are shorter than the index says do not let out what the buffer held before", () => {
+  expect(() => storeOfLists(1)("a").takeWire()).toThrow("records are as long as the index says");
 });

@@ -104,14 +104,14 @@ test("a message is what the generated codec makes of it", () => {
   expect(pieces).toHaveLength(2);
   for (const piece of pieces) {
     const message = new StreamedRange(piece as never);
-    expect(Buffer.from(message.takeWire()).equals(toBinary(RangeStreamResponseSchema, message))).toBe(true);
+    expect(Buffer.from(toBinary(RangeStreamResponseSchema, message)).equals(message.takeWire())).toBe(true);
   }
 });
 
 test("all pieces together leave no more in the cache than one read does", () => {
   const m = new TestMachine();
   for (let at = 0; at < 20; at++) m.put(`k${String(at)}`, "x".repeat(1_000_000));
-  const cache = { record: () => undefined, remember: vi.fn() };
+  const cache = { record: () => undefined, admits: () => true, remember: vi.fn() };
   const pieces = new RangePieces(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
   while (!pieces.isOver) {
     const { read } = m.run(pieces.next());

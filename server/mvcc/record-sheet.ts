@@ -1,0 +1,67 @@
+import { assert } from "../base/assert.ts";
+import { borrowBuffer, giveBack } from "../base/lent-buffer.ts";
+import type { Slices } from "../base/slices.ts";
+import { REVISION_BYTES } from "../backend/revision.ts";
+import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
+import type { KeyVersion } from "./key-version.ts";
+import { writeRecords } from "./wire-answer.ts";
+
+/** Bytes copied between two pauses. */
+const SLICE_BYTES = 2 * 1024 * 1024;
+
+/**
+ * The records of a large answer as its fields on the wire, in one borrowed buffer. Each is copied in as it is fetched, and is garbage at once.
+ * Records that waited for the last one would reach the old generation, and a member that serves lists would do little else than collect it.
+ */
+export class RecordSheet {
+  readonly length: number;
+  readonly #tag: number;
+  #writer: WireWriter | undefined;
+
+  /** With room for the records of these versions, each in a field with this tag. */
+  constructor(tag: number, versions: readonly KeyVersion[]) {
+    this.#tag = tag;
+    this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
+    this.#writer = new WireWriter(borrowBuffer(this.length));
+  }
+
+  add(records: readonly Uint8Array[]): Slices<void> {
+    return writeRecords(this.#open(), this.#tag, records);
+  }
+
+  /** Copies of the records. */
+  records(): Uint8Array[] {
+    const reader = new WireReader(new Uint8Array(this.#filled()));
+    const records: Uint8Array[] = [];
+    while (!reader.done) {
+      reader.tag();
+      records.push(reader.bytes());
+    }
+    return records;
+  }
+
+  *writeTo(writer: WireWriter): Slices<void> {
+    for (let at = 0; at < this.length; at += SLICE_BYTES) {
+      if (at > 0) yield;
+      writer.raw(this.#filled().subarray(at, at + SLICE_BYTES));
+    }
+  }
+
+  /** Its buffer goes to the next answer. Nothing can be read any more. */
+  release(): void {
+    giveBack(this.#open().buffer);
+    this.#writer = undefined;
+  }
+
+  /** A borrowed buffer holds what others were told, so no byte of it may be left as it was. */
+  #filled(): Uint8Array {
+    const { buffer, position } = this.#open();
+    assert(position === this.length, "records are as long as the index says");
+    return buffer;
+  }
+
+  #open(): WireWriter {
+    assert(this.#writer !== undefined, "an answer that has left is not read again");
+    return this.#writer;
+  }
+}
