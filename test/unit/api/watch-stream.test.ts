@@ -1,4 +1,5 @@
-import { create } from "@bufbuild/protobuf";
+import { create, fromBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WatchStream } from "../../../server/api/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
@@ -7,9 +8,10 @@ import { encodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { WatchSink } from "../../../server/replica/watchers.ts";
 import { EventSchema } from "../../../server/proto/gen/kv_pb.js";
-import { WatchCreateRequestSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { WatchCreateRequestSchema, WatchResponseSchema, type WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { bytes } from "../../support/test-machine.ts";
+import { bytes, text } from "../../support/test-machine.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -104,6 +106,56 @@ test("thousands of watchers that are cancelled with thousands of events unread h
     batches,
     sent.length - batches,
   ]);
+});
+
+/** The events of one revision, for some of five watchers; then the stream may send, or be asked for progress. */
+const delivery = fc.record({
+  to: fc.oneof(fc.constant([0, 1, 2, 3, 4]), fc.subarray([0, 1, 2, 3, 4])),
+  events: fc.constantFrom(1, 1, 2, 600),
+  after: fc.constantFrom("nothing", "nothing", "nothing", "turn", "progress"),
+});
+
+test("watchers that share what waits for them are each told their own events, in order", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
+      const { stream, sinks, sent, tallies, read } = watchedStream({ watchers: 5 });
+      const wanted = sinks.map((): string[] => []);
+      read();
+      for (const [at, { to, events: length, after }] of deliveries.entries()) {
+        const names = Array.from({ length }, (_, sub) => `${String(at)}.${String(sub)}`);
+        const events = names.map((name) => create(EventSchema, { kv: { key: bytes(name), modRevision: BigInt(at) } }));
+        for (const id of to) {
+          sinks[id]!.deliver(events, at, at);
+          wanted[id]!.push(...names);
+        }
+        if (after === "turn") await new Promise(setImmediate);
+        if (after === "progress") stream.requestProgress();
+      }
+      await new Promise(setImmediate);
+      const told = sinks.map((): string[] => []);
+      for (const response of sent.filter(({ events }) => events.length > 0)) {
+        const { header, watchId, events } = fromBinary(WatchResponseSchema, encodeWatchResponse(response));
+        expect(header?.revision).toBe(events.at(-1)?.kv?.modRevision);
+        expect(events.length).toBeLessThanOrEqual(1000);
+        told[Number(watchId)]!.push(...events.map(({ kv }) => text(kv!.key)));
+      }
+      expect(told).toEqual(wanted);
+      expect(tallies.pendingEvents).toBe(0);
+      stream.close();
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test("watchers of the same keys are sent one list of events, which is encoded once", async () => {
+  const { stream, sinks, sent, read } = watchedStream({ watchers: 5 });
+  for (const [revision, events] of [[EVENT], [EVENT]].entries())
+    for (const sink of sinks) sink.deliver(events, revision, revision);
+  read();
+  await new Promise(setImmediate);
+  const lists = sent.map(({ events }) => events).filter(({ length }) => length > 0);
+  expect([lists.length, new Set(lists).size]).toEqual([5, 1]);
+  stream.close();
 });
 
 test("a request for progress asks only those watchers that may be behind", async () => {
