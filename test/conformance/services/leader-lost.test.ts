@@ -1,3 +1,5 @@
+import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Cluster } from "../../support/cluster.ts";
@@ -48,4 +50,36 @@ test("streams that asked for a leader end without one, as etcd's do", async () =
   expect(ours).toEqual(theirs);
   const noLeader = { code: 14, message: "etcdserver: no leader" };
   expect(ours).toEqual({ keepAlive: noLeader, observe: noLeader, watch: noLeader });
+});
+
+test("so does a RangeStream that is under way, after the pieces that were sent", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 2 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const { client, clientUrl } = cluster.member(0);
+  // More than the windows and the client's queue hold.
+  const keys = 40;
+  for (let key = 0; key < keys; key++) await client.put(`k${String(key)}`, "v".repeat(1_000_000));
+  const reader = new Client({ endpoints: [clientUrl] });
+  onTestFinished(() => reader.close());
+  const watch = reader.watch.watch(WITH_LEADER);
+  await watch.send({ requestUnion: { case: "createRequest", value: { key: bytes("key") } } });
+  let received = 0;
+  const read = async (): Promise<void> => {
+    for await (const { rangeResponse } of reader.kv.rangeStream(
+      { key: bytes("k"), rangeEnd: bytes("l") },
+      WITH_LEADER,
+    )) {
+      if (received === 0) {
+        await cluster.member(1).kill();
+        // Each stream looks for a leader once in an election timeout.
+        await Readable.from(watch)
+          .toArray()
+          .catch(() => sleep(1500));
+      }
+      received += rangeResponse?.kvs.length ?? 0;
+    }
+  };
+  await expect(read()).rejects.toMatchObject({ code: 14, message: "etcdserver: no leader" });
+  expect(received).toBeLessThan(keys);
 });

@@ -7,6 +7,7 @@ import { encodeMessage } from "../../../server/proto/raft-codec.ts";
 import { encodeMessageFrame } from "../../../server/transport/message-codec.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
+import { RawNodeGroup } from "../raft/raw-node-group.ts";
 import { goldenHex } from "../../support/golden.ts";
 import { CLUSTER, connectedPair, heartbeat, message, N1, N2, N3, TestMember } from "../../support/peer-member.ts";
 
@@ -139,6 +140,23 @@ test("a recorded append is taken from the pipeline and answered with 204 and not
   });
   expect([answer.status, answer.body]).toEqual([204, ""]);
   expect(three.handlers.received).toMatchObject([{ type: MessageType.App, to: N3, from: N2, term: 5, index: 85 }]);
+});
+
+test.each([
+  ["follower", { voters: [N1, N2] }],
+  ["learner", { voters: [N1], learners: [N2] }],
+])("etcd 3.7's counter of reads, posted in a heartbeat, comes back from a %s unchanged", async (_, members) => {
+  const [one, two] = [await TestMember.start(N1), await TestMember.start(N2)];
+  const context = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
+  const body = encodeMessage(message({ type: MessageType.Heartbeat, from: N1, to: N2, term: 2, context }));
+  await ask(two, "POST", "/raft", { headers: compatible, body });
+  const raft = new RawNodeGroup(members).node(N2);
+  for (const received of two.handlers.received) raft.step(received);
+  for (const answer of raft.ready().messages)
+    await ask(one, "POST", "/raft", { headers: compatible, body: encodeMessage(answer) });
+  expect(one.handlers.received.map(({ type, context: echo }) => [type, [...(echo ?? [])]])).toEqual([
+    [MessageType.HeartbeatResp, [...context]],
+  ]);
 });
 
 test("a POST to /raft that is no message, or not for us, is refused", async () => {

@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/node-disk.ts";
@@ -44,6 +44,19 @@ test("a log of etcd 3.7 is read, whose normal entries have no type", async () =>
   ]);
   const keys = entries.slice(-2).map(({ data }) => new TextDecoder().decode(decodeEntryRequest(data!).put?.key));
   expect(keys).toEqual(["a", "b"]);
+});
+
+test("a record without a type, which etcd 3.7 refuses to write, is not taken for an entry", async () => {
+  const folder = copyOf("wal/member-3.7");
+  const file = join(
+    folder,
+    readdirSync(folder).find((name) => name.endsWith(".wal"))!,
+  );
+  const segment = readFileSync(file);
+  // The type of the first entry's record, and the tag of its CRC, which covers the data alone.
+  segment[segment.indexOf(Uint8Array.of(0x08, 0x02, 0x10)) + 1] = 0;
+  writeFileSync(file, segment);
+  await expect(Wal.open(nodeDisk, folder, { from: { index: 0, term: 0 } })).rejects.toThrow("unknown record type 0");
 });
 
 test("the markers of valid snapshots are those that etcd finds", async () => {
