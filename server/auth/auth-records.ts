@@ -47,12 +47,16 @@ export class AuthRecords {
 
   /** A row of one of the three buckets. */
   load(bucket: AuthBucket, key: Uint8Array, value: Uint8Array): void {
-    if (bucket !== "auth" && utf8Text(key) === undefined)
-      this.#unreadable[bucket].set(nameOf(key), Uint8Array.from(key));
-    if (bucket === "authUsers") this.#users.set(nameOf(key), decodeUser(value));
-    else if (bucket === "authRoles") this.#roles.set(nameOf(key), fromBinary(RoleSchema, value));
-    else if (equalBytes(key, AUTH.enabled)) this.#isEnabled = equalBytes(value, ON);
-    else if (equalBytes(key, AUTH.revision)) this.#revision = readUint64(value);
+    if (bucket === "auth") {
+      if (equalBytes(key, AUTH.enabled)) this.#isEnabled = equalBytes(value, ON);
+      else if (equalBytes(key, AUTH.revision)) this.#revision = readUint64(value);
+      return;
+    }
+    const text = utf8Text(key);
+    const name = text ?? nameOf(key);
+    if (text === undefined) this.#unreadable[bucket].set(name, Uint8Array.from(key));
+    if (bucket === "authUsers") this.#users.set(name, decodeUser(value));
+    else this.#roles.set(name, fromBinary(RoleSchema, value));
   }
 
   setEnabled(isEnabled: boolean): void {
