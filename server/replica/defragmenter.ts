@@ -47,6 +47,7 @@ export class Defragmenter {
     await store.compact(ALL_BUCKETS).catch((error: unknown) => {
       // A snapshot has put a store without gaps in its place, and closed this one.
       if (this.#replica.store !== store) return;
+      if (this.#flusher.isStopped) throw new DomainError("stopped", { cause: error });
       // The store has seen to it that it can go on: only the caller did not get what it wanted.
       if (!(error instanceof DiskError && error.isFull)) throw error;
       this.#logger.error("defragmenting has failed", { error: error.message });

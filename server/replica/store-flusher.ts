@@ -53,6 +53,11 @@ export class StoreFlusher {
     return this.#flushedRevision;
   }
 
+  /** The member is going down, and its store is about to be closed. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   get isOverfull(): boolean {
     return this.#replica.machine.buffer.bytes >= MAX_BUFFERED_BYTES;
   }
