@@ -6,8 +6,13 @@ const REPEAT_MS = 100;
 const RESPONSE_MS = 0.5;
 /** and be so far ahead of that. */
 const BURST_MS = 100;
-/** The longest that an event waits for others. */
+/** The longest that an event waits for others, short of a flood. */
 const MAX_REST_MS = 50;
+/**
+ * A response with so many events tells of a flood: hundreds a second for one watcher. It counts twice, and the next rest may be twice as
+ * long, which is how often etcd serves watchers that do not keep up.
+ */
+const FLOOD_EVENTS = 16;
 /** With fewer responses to send, a stream never rests. */
 const LEAST_RESPONSES = 32;
 
@@ -20,6 +25,8 @@ export class WatchPace {
   #roundMs = 0;
   /** When the responses so far are paid for. */
   #paidMs = Number.NEGATIVE_INFINITY;
+  /** 2 in a flood, else 1. */
+  #weight = 1;
   #rest: { readonly timer: Timer; readonly end: () => void } | undefined;
 
   constructor(clock: Clock) {
@@ -29,15 +36,16 @@ export class WatchPace {
   /** So many responses are about to be sent. Undefined: at once. */
   beforeRound(responses: number): Promise<void> | undefined {
     const nowMs = (this.#roundMs = this.#clock.monotonicMs());
-    this.#paidMs = Math.min(Math.max(this.#paidMs, nowMs - BURST_MS), nowMs + MAX_REST_MS);
+    this.#paidMs = Math.min(Math.max(this.#paidMs, nowMs - BURST_MS), nowMs + this.#weight * MAX_REST_MS);
     if (responses < LEAST_RESPONSES || this.#paidMs <= nowMs) return undefined;
     return new Promise((end) => {
       this.#rest = { end, timer: this.#clock.after(this.#paidMs - nowMs, () => this.wake()) };
     });
   }
 
-  onResponse(watcher: { toldMs: number }): void {
-    if (this.#roundMs - watcher.toldMs < REPEAT_MS) this.#paidMs += RESPONSE_MS;
+  onResponse(watcher: { toldMs: number }, events: number): void {
+    this.#weight = events < FLOOD_EVENTS ? 1 : 2;
+    if (this.#roundMs - watcher.toldMs < this.#weight * REPEAT_MS) this.#paidMs += this.#weight * RESPONSE_MS;
     watcher.toldMs = this.#roundMs;
   }
 

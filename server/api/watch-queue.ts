@@ -241,7 +241,7 @@ export class WatchQueue {
   /** The response that is next, which no longer counts as its watcher's. */
   #takeResponse(queued: QueuedEvents): WatchResponse {
     const { voice, run } = queued;
-    this.#pace.onResponse(voice);
+    this.#pace.onResponse(voice, run.eventCount);
     if (voice.last === queued) voice.last = undefined;
     voice.queuedBytes -= run.bytes;
     voice.queuedEvents -= run.eventCount;

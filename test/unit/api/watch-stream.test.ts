@@ -215,13 +215,14 @@ test("what a client was told to have seen is sent before the word that its watch
 });
 
 test.each([
-  { watchers: 100, everyMs: 1, least: 20, most: 25 },
+  { watchers: 100, everyMs: 1, least: 10, most: 15 },
+  { watchers: 100, everyMs: 5, least: 100, most: 105 },
   { watchers: 100, everyMs: 200, least: 1000, most: 1000 },
   { watchers: 10, everyMs: 1, least: 1000, most: 1000 },
 ])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (one) => {
   const { clock, sinks, sent, read } = watchedStream({ watchers: one.watchers });
   read();
-  for (let revision = 2; revision < 1052; revision++) {
+  for (let revision = 2; revision < 1102; revision++) {
     if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
     await new Promise(setImmediate);
     clock.advance(one.everyMs);
