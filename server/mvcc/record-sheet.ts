@@ -4,10 +4,7 @@ import type { Slices } from "../base/slices.ts";
 import { REVISION_BYTES } from "../backend/revision.ts";
 import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { KeyVersion } from "./key-version.ts";
-import { writeRecords } from "./wire-answer.ts";
-
-/** Bytes copied between two pauses. */
-const SLICE_BYTES = 2 * 1024 * 1024;
+import { SLICE_BYTES, writeRecords } from "./wire-answer.ts";
 
 /**
  * The records of a large answer as its fields on the wire, in one borrowed buffer. Each is copied in as it is fetched, and is garbage at once.

@@ -5,9 +5,10 @@ import { atOnce, type Slices } from "../base/slices.ts";
 import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
 import { LEAST_CLAIM_BYTES, type Fetching } from "./fetching.ts";
 
-/** Records written between two pauses, and bytes of them. */
+/** Records written between two pauses. */
 const SLICE_RECORDS = 2000;
-const SLICE_BYTES = 2 * 1024 * 1024;
+/** Bytes of an answer written between two pauses. */
+export const SLICE_BYTES = 2 * 1024 * 1024;
 
 /**
  * An answer that knows its form on the wire. A stored record is, byte for byte, the KeyValue that goes out, so an answer of any
