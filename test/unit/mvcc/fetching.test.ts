@@ -4,7 +4,6 @@ import type { RevisionKey } from "../../../server/backend/revision.ts";
 import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
 import { recordsOf, type Fetching } from "../../../server/mvcc/fetching.ts";
 import { readRange } from "../../../server/mvcc/range-answer.ts";
-import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { TestMachine } from "../../support/test-machine.ts";
 
@@ -21,11 +20,13 @@ function fetched<T>(read: Fetching<T>, recordOf: (revision: RevisionKey) => Uint
 }
 
 test("a record that is remembered does not keep what was fetched with it", () => {
-  const cache = new ValueCache();
+  const { mvcc } = new TestMachine().machine;
   const together = Uint8Array.of(1, 2, 3);
-  cache.setCopy(1, 0, together.subarray(1));
-  expect(cache.get(1, 0)).toEqual(Uint8Array.of(2, 3));
-  expect(cache.get(1, 0)!.buffer).not.toBe(together.buffer);
+  const parts = [together.subarray(0, 1), together.subarray(1)];
+  fetched(recordsOf(mvcc, revisions(1, 2)), ({ main }) => parts[main - 1]!);
+  const remembered = revisions(1, 2).map((revision) => mvcc.record(revision)!);
+  expect(remembered.map((record) => [...record])).toEqual([[1], [2, 3]]);
+  expect(remembered.some(({ buffer }) => buffer === together.buffer)).toBe(false);
 });
 
 test("few records are remembered at once, many only when they are read again soon", () => {
