@@ -29,7 +29,7 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc
 COPY tsconfig.json tsconfig.build.json ./
-COPY tools/build.ts tools/bundle.ts tools/compile-ahead.ts tools/launcher.ts tools/repository-root.ts tools/
+COPY tools/build.ts tools/bundle.ts tools/compile-ahead.ts tools/decoded-descriptors.ts tools/launcher.ts tools/repository-root.ts tools/
 COPY server server
 COPY operator operator
 RUN node tools/build.ts --no-check --no-packages --no-shell

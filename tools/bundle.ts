@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { rolldown, type OutputOptions, type Plugin } from "rolldown";
+import { DECODED_DESCRIPTORS } from "./decoded-descriptors.ts";
 
 /** A program that runs from few files. */
 interface Program {
@@ -16,6 +17,16 @@ const HTTP_WITHOUT_FETCH: Plugin = {
   name: "http-without-fetch",
   resolveId: { order: "pre", handler: (id) => (id === "node:http" ? "\0http.cjs" : undefined) },
   load: (id) => (id === "\0http.cjs" ? 'module.exports = process.getBuiltinModule("http");' : undefined),
+};
+
+/** Of leveldown's twenty files one has to stay where it is: it looks for the native code beside itself. */
+const NATIVE_LEVELDOWN: Plugin = {
+  name: "native-leveldown",
+  resolveId: {
+    filter: { id: /^\.\/binding$/ },
+    handler: (_, importer) =>
+      importer?.includes("/leveldown/") ? { id: "leveldown/binding.js", external: true } : undefined,
+  },
 };
 
 /** V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces. */
@@ -39,7 +50,7 @@ const SERVER: Program = {
     "log-thread-worker": "server/main/log-thread-worker",
     "connection-thread-worker": "server/main/connection-thread-worker",
   },
-  external: /^(leveldown|@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
+  external: /^(@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
   // Only of scripts does V8 give the bytecode that it has made while they ran.
   output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
@@ -68,7 +79,7 @@ export async function bundle(folder: string): Promise<void> {
       input,
       platform: "node",
       external,
-      plugins: [HTTP_WITHOUT_FETCH],
+      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, DECODED_DESCRIPTORS],
       logLevel: "warn",
     });
     await built.write({

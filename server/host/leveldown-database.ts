@@ -1,12 +1,11 @@
-import { createRequire } from "node:module";
-import type { LevelDown } from "leveldown";
+import leveldownModule, { type LevelDown } from "leveldown";
 import { DiskError } from "../ports/disk-error.ts";
 
 /**
  * The one place that loads leveldown. It is CommonJS whose typings speak of a default export that Node does
- * not see, hence `require`. Its prebuilt N-API binary needs no install script.
+ * not see, hence the cast. Its prebuilt N-API binary needs no install script.
  */
-const leveldown: (location: string) => LevelDown = createRequire(import.meta.url)("leveldown");
+const leveldown = leveldownModule as unknown as (location: string) => LevelDown;
 
 /** LevelDB's own settings. Compression is off by default: etcd stores values as they are, and so quota counts them. */
 export interface DatabaseOptions {

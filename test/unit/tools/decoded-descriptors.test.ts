@@ -1,0 +1,35 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { compileFunction } from "node:vm";
+import { rolldown } from "rolldown";
+import { expect, test } from "vitest";
+import { DECODED_DESCRIPTORS } from "../../../tools/decoded-descriptors.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+
+const FOLDER = join(repositoryRoot, "server/proto/gen");
+
+/** All that descriptors say but for the protos that they are made of. What was seen before becomes its number. */
+function outline(value: unknown, seen = new Map<unknown, number>()): unknown {
+  if (typeof value === "function") return value.length === 0 ? outline(Reflect.apply(value, {}, []), seen) : "function";
+  if (typeof value !== "object" || value === null) return value;
+  if (seen.has(value)) return seen.get(value);
+  seen.set(value, seen.size);
+  const shown = Object.entries(value).filter(([key]) => key !== "proto" && key !== "toString");
+  return Object.fromEntries(
+    shown.toSorted(([a], [b]) => a.localeCompare(b)).map(([key, inner]) => [key, outline(inner, seen)]),
+  );
+}
+
+test.each(readdirSync(FOLDER).filter((name) => name.endsWith(".js")))(
+  "%s describes the same messages when it is bundled, without decoding anything",
+  async (name) => {
+    const input = join(FOLDER, name);
+    await using built = await rolldown({ input, plugins: [DECODED_DESCRIPTORS] });
+    const [{ code }] = (await built.generate({ format: "cjs" })).output;
+    const bundled = {};
+    (compileFunction(code, ["exports"]) as (exports: object) => void)(bundled);
+
+    expect(code).not.toContain("function fromBinary");
+    expect(outline(bundled)).toEqual(outline(await import(input)));
+  },
+);
