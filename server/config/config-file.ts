@@ -1,4 +1,5 @@
-import { parse as parseYaml } from "yaml";
+import { createRequire } from "node:module";
+import type * as Yaml from "yaml";
 import { isMapping } from "../base/is-mapping.ts";
 import { parseOptionValue } from "./option-value.ts";
 import { flagNamed } from "./options.ts";
@@ -142,8 +143,10 @@ type Document =
   | { readonly ok: false; readonly reason: string };
 
 function parseDocument(text: string): Document {
+  // Not before it is needed: few starts have a file.
+  const yaml = createRequire(import.meta.url)("yaml") as typeof Yaml;
   try {
-    const value: unknown = parseYaml(text) ?? {};
+    const value: unknown = yaml.parse(text) ?? {};
     return isMapping(value) ? { ok: true, value } : { ok: false, reason: "it is not a mapping of keys to values" };
   } catch (error) {
     return { ok: false, reason: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) };

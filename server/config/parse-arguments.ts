@@ -1,5 +1,4 @@
-import { Command, Option as CommanderOption } from "commander";
-import { ALL_FLAGS, flagNamed } from "./options.ts";
+import { flagNamed } from "./options.ts";
 import { parseOptionValue } from "./option-value.ts";
 import { refusal, usageError } from "./refusal.ts";
 import type { Refusal } from "./refusal.ts";
@@ -82,14 +81,9 @@ function checked(option: Option, text: string, taken: 1 | 2): Step {
 
 function collect(flags: readonly string[]): Given {
   const given = new Map<string, string>();
-  const command = new Command("etcd").exitOverride().helpOption(false);
-  for (const { name } of ALL_FLAGS) {
-    const keep = (text: string): string => {
-      give(given, name, text);
-      return text;
-    };
-    command.addOption(new CommanderOption(`--${name} <value>`).argParser(keep));
+  for (const flag of flags) {
+    const equals = flag.indexOf("=");
+    give(given, flag.slice("--".length, equals), flag.slice(equals + 1));
   }
-  command.parse(flags, { from: "user" });
   return given;
 }
