@@ -12,25 +12,20 @@ export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.len
   const t = TABLES;
   let crc = ~previous;
   let i = from;
+  // No function for the lookups: a start checks its log before anything is inlined.
   for (const end = to - 7; i < end; i += 8) {
-    const low = crc ^ (at(bytes, i) | (at(bytes, i + 1) << 8) | (at(bytes, i + 2) << 16) | (at(bytes, i + 3) << 24));
     crc =
-      at(t, 0x700 | (low & 0xff)) ^
-      at(t, 0x600 | ((low >>> 8) & 0xff)) ^
-      at(t, 0x500 | ((low >>> 16) & 0xff)) ^
-      at(t, 0x400 | (low >>> 24)) ^
-      at(t, 0x300 | at(bytes, i + 4)) ^
-      at(t, 0x200 | at(bytes, i + 5)) ^
-      at(t, 0x100 | at(bytes, i + 6)) ^
-      at(t, at(bytes, i + 7));
+      (t[0x700 | ((crc ^ (bytes[i] as number)) & 0xff)] as number) ^
+      (t[0x600 | (((crc >>> 8) ^ (bytes[i + 1] as number)) & 0xff)] as number) ^
+      (t[0x500 | (((crc >>> 16) ^ (bytes[i + 2] as number)) & 0xff)] as number) ^
+      (t[0x400 | ((crc >>> 24) ^ (bytes[i + 3] as number))] as number) ^
+      (t[0x300 | (bytes[i + 4] as number)] as number) ^
+      (t[0x200 | (bytes[i + 5] as number)] as number) ^
+      (t[0x100 | (bytes[i + 6] as number)] as number) ^
+      (t[bytes[i + 7] as number] as number);
   }
-  for (; i < to; i++) crc = at(t, (crc ^ at(bytes, i)) & 0xff) ^ (crc >>> 8);
+  for (; i < to; i++) crc = (t[(crc ^ (bytes[i] as number)) & 0xff] as number) ^ (crc >>> 8);
   return ~crc >>> 0;
-}
-
-/** An element whose index the caller has bounded; inlined away by the engine. */
-function at(array: Uint8Array | Int32Array, index: number): number {
-  return array[index] ?? 0;
 }
 
 function makeTables(): Int32Array {
@@ -41,8 +36,8 @@ function makeTables(): Int32Array {
     tables[byte] = crc;
   }
   for (let i = 256; i < tables.length; i++) {
-    const shorter = at(tables, i - 256);
-    tables[i] = at(tables, shorter & 0xff) ^ (shorter >>> 8);
+    const shorter = tables[i - 256] as number;
+    tables[i] = (tables[shorter & 0xff] as number) ^ (shorter >>> 8);
   }
   return tables;
 }

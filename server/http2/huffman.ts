@@ -33,7 +33,7 @@ function decodingTables(): Int16Array {
       enter(tables, symbol, code++, bits);
     code *= 2;
   }
-  return Int16Array.from(tables);
+  return new Int16Array(tables);
 }
 
 function enter(tables: number[], symbol: number, code: number, bits: number): void {
