@@ -9,10 +9,10 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "../proto/gen/rpc_pb.js";
-import type { WatchHandle, WatchSink } from "../replica/watchers.ts";
 import type { StreamCall } from "../rpc/service.ts";
+import { StreamWatch, type WatchKeeper } from "./stream-watch.ts";
 import type { WatchLimits } from "./watch-limits.ts";
-import { makeVoice, WatchQueue, type WatchVoice } from "./watch-queue.ts";
+import { WatchQueue } from "./watch-queue.ts";
 
 /** The id in answers that belong to no watcher. */
 const NO_WATCH = -1n;
@@ -20,16 +20,6 @@ const NO_WATCH = -1n;
 const PROGRESS_JITTER = 0.1;
 /** What a watcher takes besides its keys, roughly. */
 const WATCHER_BYTES = 1024;
-
-/** A watcher of this stream. */
-interface StreamWatch {
-  readonly voice: WatchVoice;
-  readonly bytes: number;
-  readonly wantsProgress: boolean;
-  handle: WatchHandle | undefined;
-  /** Something was sent since the last progress notification was due. */
-  isFresh: boolean;
-}
 
 /** The watchers of one stream: what they watch, and when they tell of their progress. */
 export class WatchStream {
@@ -43,6 +33,15 @@ export class WatchStream {
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
   readonly #memory: CallMemory | undefined;
+  readonly #keeper: WatchKeeper = {
+    onBehind: (watch) => {
+      if (this.#watches.get(watch.voice.id) === watch) this.#unsynced.add(watch);
+    },
+    onCompacted: (watch) => {
+      this.#forget(watch);
+      this.#compacted.set(watch.voice.id, true);
+    },
+  };
   #isClosed = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
@@ -89,14 +88,9 @@ export class WatchStream {
       return;
     }
     const id = request.watchId === 0n ? this.#freeId() : request.watchId;
-    const watch: StreamWatch = {
-      voice: makeVoice(id, request),
-      // The hub has its keys once more, as text.
-      bytes: WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length),
-      wantsProgress: request.progressNotify,
-      handle: undefined,
-      isFresh: true,
-    };
+    // The hub has its keys once more, as text.
+    const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
+    const watch = new StreamWatch(this.#queue, this.#keeper, { id, request, bytes });
     this.#watches.set(id, watch);
     this.#memory?.keep(watch.bytes);
     this.#unsynced.add(watch);
@@ -107,7 +101,7 @@ export class WatchStream {
       noPut: request.filters.includes(FilterType.NOPUT),
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
-    watch.handle = this.#node.watch(target, Number(request.startRevision), this.#sinkOf(watch));
+    watch.handle = this.#node.watch(target, Number(request.startRevision), watch);
   }
 
   /** Resolves when the client has taken enough of the answers for another request to be looked at. */
@@ -178,33 +172,6 @@ export class WatchStream {
 
   #isTaken(id: bigint): boolean {
     return this.#watches.has(id) || this.#compacted.has(id);
-  }
-
-  #sinkOf(watch: StreamWatch): WatchSink {
-    const queue = this.#queue;
-    const { voice } = watch;
-    return {
-      deliver: (events, _revision, headerRevision) => {
-        watch.isFresh = true;
-        queue.pushEvents(voice, events, headerRevision);
-        return queue.takesEvents;
-      },
-      onBehind: () => {
-        if (this.#watches.get(voice.id) === watch) this.#unsynced.add(watch);
-      },
-      onPass: (state) => {
-        queue.endPass(voice);
-        if (state === "begun") queue.beginPass(voice);
-      },
-      onCompacted: (compactRevision) => {
-        this.#forget(watch);
-        this.#compacted.set(voice.id, true);
-        queue.push({ watchId: voice.id, canceled: true, compactRevision: BigInt(compactRevision) }, 0);
-      },
-      isReady() {
-        return queue.hasMuchRoom;
-      },
-    };
   }
 
   #forget(watch: StreamWatch): void {

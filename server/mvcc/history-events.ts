@@ -16,13 +16,11 @@ import { passesFilter, type WatchTarget } from "./watch-target.ts";
 const LOOKS_PER_SLICE = 20_000;
 
 /** Somebody who reads history. */
-export interface HistoryReader {
-  readonly target: Omit<WatchTarget, "minRevision">;
-}
+export type HistoryReader = Omit<WatchTarget, "minRevision">;
 
 /** Readers that want the same events get the same array: one revision may have hundreds of thousands. */
 interface Share<Reader> {
-  readonly target: HistoryReader["target"];
+  readonly target: HistoryReader;
   readonly range: KeyRange;
   readonly readers: Reader[];
   events: Event[];
@@ -85,12 +83,11 @@ export class HistoryEvents<Reader extends HistoryReader> {
 function sharesOf<Reader extends HistoryReader>(readers: readonly Reader[]): readonly Share<Reader>[] {
   const shares = new LargeMap<Share<Reader>>();
   for (const reader of readers) {
-    const { target } = reader;
-    const { key, rangeEnd, noPut, noDelete } = target;
+    const { key, rangeEnd, noPut, noDelete } = reader;
     const name = `${String(key.length)} ${byteString(key)}${byteString(rangeEnd)} ${String(noPut)} ${String(noDelete)}`;
     const known = shares.get(name);
     if (known) known.readers.push(reader);
-    else shares.set(name, { target, range: keyRange(key, rangeEnd), readers: [reader], events: [] });
+    else shares.set(name, { target: reader, range: keyRange(key, rangeEnd), readers: [reader], events: [] });
   }
   return [...shares.values()];
 }

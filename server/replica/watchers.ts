@@ -1,4 +1,4 @@
-import { must } from "../base/assert.ts";
+import { assert } from "../base/assert.ts";
 import type { Revision } from "../base/ids.ts";
 import { atOnce } from "../base/slices.ts";
 import { bucketRange } from "../backend/buckets.ts";
@@ -53,31 +53,46 @@ export interface WatchHandle {
   remove(): void;
 }
 
-class Watcher implements WatchHandle {
-  readonly target: Omit<WatchTarget, "minRevision">;
+/** It is in the hub while it is synced. A put may go to thousands, so each is as few objects as can be. */
+class Watcher implements WatchHandle, HubWatcher {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+  readonly noPut: boolean;
+  readonly noDelete: boolean;
+  /** The first revision that it has not seen. */
+  minRevision: Revision;
   readonly sink: WatchSink;
   readonly #owner: Watchers;
-  /** The first revision that it has not seen. */
-  nextRevision: Revision;
   state: "synced" | "behind" | "removed" = "behind";
-  /** Its form in the hub while it is synced. */
-  hubWatcher: HubWatcher | undefined;
   /**
    * Keeps the history that it has yet to read, whatever is compacted meanwhile: it was synced, and a large revision is read later.
    * Only for as long as its reader keeps pace.
    */
   keptHistory: Unpin | undefined;
 
-  constructor(owner: Watchers, target: Omit<WatchTarget, "minRevision">, nextRevision: Revision, sink: WatchSink) {
+  constructor(owner: Watchers, target: WatchTarget, sink: WatchSink) {
     this.#owner = owner;
-    this.target = target;
-    this.nextRevision = nextRevision;
+    this.key = target.key;
+    this.rangeEnd = target.rangeEnd;
+    this.noPut = target.noPut;
+    this.noDelete = target.noDelete;
+    this.minRevision = target.minRevision;
     this.sink = sink;
+  }
+
+  deliver(events: readonly Event[], revision: Revision): void {
+    this.minRevision = revision + 1;
+    if (!this.sink.deliver(events, revision, revision)) this.#owner.leaveToHistory(this);
+  }
+
+  readLater(revision: Revision): void {
+    this.minRevision = revision;
+    this.#owner.leaveToHistory(this, { keepsHistory: true });
   }
 
   get isSynced(): boolean {
     const isToldOfAll = this.state === "synced" && !this.#owner.isNotifying;
-    return isToldOfAll && this.nextRevision <= this.#owner.currentRevision + 1;
+    return isToldOfAll && this.minRevision <= this.#owner.currentRevision + 1;
   }
 
   remove(): void {
@@ -147,16 +162,16 @@ export class Watchers {
 
   /** Adds a watcher from a revision on (0: from now). Events are delivered from the next turn of the event loop on. */
   add(target: Omit<WatchTarget, "minRevision">, startRevision: Revision, sink: WatchSink): WatchHandle {
-    const nextRevision = startRevision > 0 ? startRevision : this.currentRevision + 1;
-    const watcher = new Watcher(this, target, nextRevision, sink);
+    const minRevision = startRevision > 0 ? startRevision : this.currentRevision + 1;
+    const watcher = new Watcher(this, { ...target, minRevision }, sink);
     this.#all.add(watcher);
-    if (nextRevision > this.currentRevision) this.#attach(watcher);
+    if (minRevision > this.currentRevision) this.#attach(watcher);
     else this.#fallBehind(watcher);
     return watcher;
   }
 
   remove(watcher: Watcher): void {
-    if (watcher.state === "synced") this.#detach(watcher);
+    if (watcher.state === "synced") this.#replica.machine.watchHub.remove(watcher);
     this.#behind.delete(watcher);
     this.#all.delete(watcher);
     watcher.letGoOfHistory();
@@ -169,41 +184,26 @@ export class Watchers {
     for (const watcher of this.#all) {
       watcher.letGoOfHistory();
       if (watcher.state !== "synced") continue;
-      watcher.hubWatcher = undefined;
       // It has seen all of the old one, even if nothing was for it: it must not be told of a compaction there.
-      watcher.nextRevision = Math.max(watcher.nextRevision, previousRevision + 1);
-      if (watcher.nextRevision > this.currentRevision) this.#attach(watcher);
+      watcher.minRevision = Math.max(watcher.minRevision, previousRevision + 1);
+      if (watcher.minRevision > this.currentRevision) this.#attach(watcher);
       else this.#fallBehind(watcher);
     }
   }
 
-  #attach(watcher: Watcher): void {
-    const hubWatcher = {
-      ...watcher.target,
-      minRevision: watcher.nextRevision,
-      deliver: (events: readonly Event[], revision: Revision): void => {
-        watcher.nextRevision = revision + 1;
-        if (watcher.sink.deliver(events, revision, revision)) return;
-        this.#detach(watcher);
-        this.#fallBehind(watcher);
-      },
-      readLater: (revision: Revision): void => {
-        watcher.nextRevision = revision;
-        watcher.keptHistory = this.#pins.pin();
-        this.#detach(watcher);
-        this.#fallBehind(watcher);
-      },
-    };
-    watcher.letGoOfHistory();
-    watcher.state = "synced";
-    watcher.hubWatcher = hubWatcher;
-    this.#behind.delete(watcher);
-    this.#replica.machine.watchHub.add(hubWatcher);
+  /** A synced watcher takes nothing from the hub any more. */
+  leaveToHistory(watcher: Watcher, { keepsHistory = false } = {}): void {
+    assert(watcher.state === "synced", "only a synced watcher is in the hub");
+    if (keepsHistory) watcher.keptHistory = this.#pins.pin();
+    this.#replica.machine.watchHub.remove(watcher);
+    this.#fallBehind(watcher);
   }
 
-  #detach(watcher: Watcher): void {
-    this.#replica.machine.watchHub.remove(must(watcher.hubWatcher, "a synced watcher is in the hub"));
-    watcher.hubWatcher = undefined;
+  #attach(watcher: Watcher): void {
+    watcher.letGoOfHistory();
+    watcher.state = "synced";
+    this.#behind.delete(watcher);
+    this.#replica.machine.watchHub.add(watcher);
   }
 
   #fallBehind(watcher: Watcher): void {
@@ -213,8 +213,8 @@ export class Watchers {
     this.#startCatchUp(this.#distanceOf(watcher), 0);
   }
 
-  #distanceOf({ nextRevision }: Watcher): Distance {
-    return this.currentRevision - nextRevision < NEAR_REVISIONS ? "near" : "far";
+  #distanceOf({ minRevision }: Watcher): Distance {
+    return this.currentRevision - minRevision < NEAR_REVISIONS ? "near" : "far";
   }
 
   /** Goes on with those who are behind, after a pass. */
@@ -263,7 +263,7 @@ export class Watchers {
       const scannedTo = this.#flusher.flushedRevision;
       const through = await againIfCut(() => this.#readHistory(batch, generation));
       if (generation !== this.#generation) return;
-      for (const watcher of through) watcher.nextRevision = Math.max(watcher.nextRevision, scannedTo + 1);
+      for (const watcher of through) watcher.minRevision = Math.max(watcher.minRevision, scannedTo + 1);
       if (this.#flusher.flushedRevision === scannedTo) this.#attachFromBuffer(through);
     } catch (error) {
       // The next pass goes on from where everybody is by now.
@@ -279,7 +279,7 @@ export class Watchers {
 
   /** Says who has come through it all. One that refuses leaves the pass, even if it would take events again before the end. */
   async #readHistory(batch: readonly Watcher[], generation: number): Promise<readonly Watcher[]> {
-    const from = Math.min(...batch.map((watcher) => watcher.nextRevision));
+    const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const scan = this.#replica.store.scan(bucketRange("key", encodeRevision(from, 0, false)));
     const reading = new Set(batch);
     const events = this.#eventsFor(reading);
@@ -309,7 +309,7 @@ export class Watchers {
    * next pass finds it in the store.
    */
   #attachFromBuffer(batch: readonly Watcher[]): void {
-    const from = Math.min(...batch.map((watcher) => watcher.nextRevision));
+    const from = Math.min(...batch.map((watcher) => watcher.minRevision));
     const rows = this.#replica.machine.buffer.revisionRowsFrom(from, MAX_ROWS_AT_ONCE + 1);
     if (rows.length > MAX_ROWS_AT_ONCE) return;
     const reading = new Set(batch);
@@ -319,7 +319,7 @@ export class Watchers {
     events.finish();
     for (const watcher of reading) {
       if (!this.#behind.has(watcher)) continue;
-      watcher.nextRevision = Math.max(watcher.nextRevision, this.currentRevision + 1);
+      watcher.minRevision = Math.max(watcher.minRevision, this.currentRevision + 1);
       this.#attach(watcher);
     }
   }
@@ -327,8 +327,8 @@ export class Watchers {
   /** History for those who read it, each from its own place on. Who refuses is taken out of the set. */
   #eventsFor(reading: Set<Watcher>): HistoryEvents<Watcher> {
     return new HistoryEvents([...reading], (watcher, events, revision) => {
-      if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.nextRevision) return;
-      watcher.nextRevision = revision + 1;
+      if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.minRevision) return;
+      watcher.minRevision = revision + 1;
       if (!watcher.sink.deliver(events, revision, this.currentRevision)) reading.delete(watcher);
     });
   }
@@ -346,7 +346,7 @@ export class Watchers {
   #dropCompacted(batch: readonly Watcher[]): Watcher[] {
     const { compactRevision } = this.#replica.machine.mvcc;
     return batch.filter((watcher) => {
-      if (watcher.nextRevision >= compactRevision || watcher.keptHistory) return true;
+      if (watcher.minRevision >= compactRevision || watcher.keptHistory) return true;
       this.remove(watcher);
       watcher.sink.onCompacted(compactRevision);
       return false;

@@ -192,7 +192,7 @@ test("history read from rows and events as they happen tell the same story", () 
       }
       expect(live).toEqual(model.events(0));
       const read: string[] = [];
-      const history = new HistoryEvents([{ target: watcher }], (_reader, events, revision) => {
+      const history = new HistoryEvents([watcher], (_reader, events, revision) => {
         if (revision >= from) read.push(...events.map(describe));
       });
       const { from: first, to } = bucketRange("key");
