@@ -38,7 +38,7 @@ import { membershipService } from "./membership-service.ts";
 import { encodeSnapshotResponse } from "./snapshot-encoding.ts";
 import { requireLeader } from "./require-leader.ts";
 import { Serving } from "./serving.ts";
-import { watchEncoder } from "./watch-encoding.ts";
+import { sharingWatchEncoder, watchEncoder } from "./watch-encoding.ts";
 import { watchService } from "./watch-service.ts";
 
 export interface ServiceLimits {
@@ -79,7 +79,7 @@ export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceA
         fragmentBytes: limits.watchFragmentBytes,
         progressIntervalMs: limits.watchProgressIntervalMs,
       }),
-      { "/etcdserverpb.Watch/Watch": { encode: watchEncoder } },
+      { "/etcdserverpb.Watch/Watch": { encode: watchEncoder, encodeSharing: sharingWatchEncoder } },
     ),
     ...bindService(Lease, lease, {
       "/etcdserverpb.Lease/LeaseLeases": { encode: answerEncoder(LeaseLeasesResponseSchema) },

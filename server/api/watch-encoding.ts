@@ -1,7 +1,7 @@
 import { MAX_EVENTS_AT_ONCE } from "../mvcc/watch-hub.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchResponse } from "../proto/gen/rpc_pb.js";
-import { encodeEvents, encodeWatchResponse } from "../proto/watch-codec.ts";
+import { encodeEvents, encodeSharingEvents, encodeWatchResponse, type SharingForm } from "../proto/watch-codec.ts";
 import type { Node } from "../node/node.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 
@@ -20,6 +20,11 @@ const encodings = new WeakMap<readonly Event[], Promise<readonly Uint8Array[]>>(
 /** The codec of responses of which some are in their form on the wire already. */
 export function watchEncoder(response: unknown): Uint8Array {
   return response instanceof EncodedResponse ? response.wire : encodeWatchResponse(response as WatchResponse);
+}
+
+/** The same for a response whose events other watchers may get, too. */
+export function sharingWatchEncoder(response: unknown): SharingForm | undefined {
+  return response instanceof EncodedResponse ? undefined : encodeSharingEvents(response as WatchResponse);
 }
 
 /** Whether a response is too large to be made in one turn of the event loop. */

@@ -152,14 +152,17 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
   protected answer(message: unknown): void {
     if (this.isCancelled || this.#isEnded || this.memory.isClosed) return;
     const { session, options } = this.caller;
-    const bytes = this.method.encode(message);
-    if (this.method.kind === "unary") this.memory.onEncoded(this.method, bytes.length);
-    options.onSent?.(this.method, bytes.length);
+    const sharing = this.method.encodeSharing?.(message);
+    const bytes = sharing?.own ?? this.method.encode(message);
+    const length = bytes.length + (sharing?.shared.length ?? 0);
+    if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
+    options.onSent?.(this.method, length);
     if (!session.givesBack || !isLent(bytes)) options.onGarbage?.(bytes.length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
     this.#hasBegunAnswer = true;
-    session.streams.send(this.stream, prefixOf(bytes.length));
+    session.streams.send(this.stream, prefixOf(length));
     session.streams.send(this.stream, bytes);
+    if (sharing) session.streams.send(this.stream, sharing.shared);
     session.flushSoon();
   }
 

@@ -22,20 +22,44 @@ const KV_TAG = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x
  */
 const FORM = Symbol("form on the wire");
 
-/** Lists of up to so many bytes keep their form. Copying a longer one costs more than going through its events. */
+/** Lists of up to so many bytes keep their form: nobody counts it while the list waits. */
 const MAX_KEPT_LIST_BYTES = 64 * 1024;
 
 type EventList = readonly Event[] & { [FORM]?: Uint8Array };
 
+/** A message on the wire in two parts, of which the second one is that of other messages, too. Neither may be changed. */
+export interface SharingForm {
+  readonly own: Uint8Array;
+  readonly shared: Uint8Array;
+}
+
 /** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {
-  const { header, watchId, created, canceled, compactRevision, cancelReason, fragment, events } = response;
+  const { header, cancelReason, events } = response;
   if (!header || cancelReason !== "") return toBinary(WatchResponseSchema, response);
+  return writeList(beginResponse(response, header, sizeOfList(events)), events).buffer;
+}
+
+/** The same, where responses with the same list of events share its bytes. Undefined: the list is too short or too long for that. */
+export function encodeSharingEvents(response: WatchResponse): SharingForm | undefined {
+  const { header, cancelReason } = response;
+  const events: EventList = response.events;
+  if (!header || cancelReason !== "" || events.length < 2) return undefined;
+  if (!events[FORM]) {
+    const size = sizeOfList(events);
+    if (size > MAX_KEPT_LIST_BYTES) return undefined;
+    events[FORM] = writeList(new WireWriter(new Uint8Array(size)), events).buffer;
+  }
+  return { own: beginResponse(response, header, 0).buffer, shared: events[FORM] };
+}
+
+/** Writes all but the events, and leaves so much room for them. */
+function beginResponse(response: WatchResponse, header: ResponseHeader, eventBytes: number): WireWriter {
+  const { watchId, created, canceled, compactRevision, fragment } = response;
   const headerBytes = formOfHeader(header);
   const flags = (created ? 2 : 0) + (canceled ? 2 : 0) + (fragment ? 2 : 0);
   const size =
     lengthDelimitedSize(headerBytes.length) + numberFieldSize(watchId) + numberFieldSize(compactRevision) + flags;
-  const eventBytes = (events as EventList)[FORM]?.length ?? sizeOfList(events);
   const writer = new WireWriter(new Uint8Array(size + eventBytes));
   writer.byte(TAG.header);
   writer.bytes(headerBytes);
@@ -44,13 +68,7 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   writer.flagField(TAG.canceled, canceled);
   writer.numberField(TAG.compactRevision, compactRevision);
   writer.flagField(TAG.fragment, fragment);
-  if (events.length > 1 && eventBytes <= MAX_KEPT_LIST_BYTES) writer.raw(formOfList(events, eventBytes));
-  else writeList(writer, events);
-  return writer.buffer;
-}
-
-function formOfList(events: EventList, size: number): Uint8Array {
-  return (events[FORM] ??= writeList(new WireWriter(new Uint8Array(size)), events).buffer);
+  return writer;
 }
 
 function sizeOfList(events: readonly Event[]): number {

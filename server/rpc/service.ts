@@ -3,6 +3,7 @@ import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2
 import type { AnswerTaker } from "../base/answer-taker.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
+import type { SharingForm } from "../proto/watch-codec.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyParts } from "../proto/message-walk.ts";
 
@@ -57,6 +58,8 @@ interface MethodCodec {
   /** Throws a fault for what would take too long to decode. */
   readonly decode: (bytes: Uint8Array) => unknown;
   readonly encode: (message: unknown) => Uint8Array;
+  /** The same bytes without a copy of what many messages share; undefined where this one shares nothing. */
+  readonly encodeSharing: ((message: unknown) => SharingForm | undefined) | undefined;
 }
 
 /** A method with its codec and its handler: all that a transport needs. */
@@ -70,6 +73,7 @@ export type BoundMethod = MethodCodec &
 export interface CodecOverride {
   readonly decode?: (bytes: Uint8Array) => unknown;
   readonly encode?: (message: unknown) => Uint8Array;
+  readonly encodeSharing?: (message: unknown) => SharingForm | undefined;
 }
 
 /** Joins a generated service with its handlers. */
@@ -102,6 +106,7 @@ function bindMethod(
       return decode(bytes);
     },
     encode: overrides[path]?.encode ?? ((message) => toBinary(output, message as MessageShape<typeof output>)),
+    encodeSharing: overrides[path]?.encodeSharing,
   };
   const handle = must(handler ?? undefined, `${path} has a handler`);
   if (method.methodKind === "unary")

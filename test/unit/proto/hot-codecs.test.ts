@@ -16,7 +16,7 @@ import { encodeHeader } from "../../../server/proto/header-codec.ts";
 import { decodeHotEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
 import { decodeTxn } from "../../../server/proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
-import { encodeEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
+import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { decodeRange } from "../../../server/proto/range-codec.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -214,6 +214,16 @@ test("answers of a watch are written as by the generated codec, also a second ti
       const expected = toBinary(WatchResponseSchema, answer);
       expect(encodeWatchResponse(answer)).toEqual(expected);
       expect(encodeWatchResponse(answer)).toEqual(expected);
+      for (const watchId of [answer.watchId, 7n]) {
+        const form = encodeSharingEvents({ ...answer, watchId });
+        expect(form !== undefined).toBe(
+          answer.events.length > 1 && answer.cancelReason === "" && answer.header !== undefined,
+        );
+        if (form)
+          expect(Uint8Array.of(...form.own, ...form.shared)).toEqual(
+            toBinary(WatchResponseSchema, { ...answer, watchId }),
+          );
+      }
       const events = create(WatchResponseSchema, { events: init.events });
       expect(encodeEvents(events.events)).toEqual(toBinary(WatchResponseSchema, events));
     }),
