@@ -16,6 +16,8 @@ export const LEAST_CLAIM_BYTES = 64 * 1024;
 /** The records that memory holds. */
 export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;
+  /** The same for one of many: it is not kept any longer for having been read. */
+  peek(revision: RevisionKey): Uint8Array | undefined;
   /** Whether to keep the records of a large read, of which this is the first that memory lacks. */
   admits(first: RevisionKey): boolean;
   /** Keeps a copy of a record that was fetched. */
@@ -79,7 +81,8 @@ function* batchOf(
   revisions: readonly RevisionKey[],
   allowance: MemoryAllowance,
 ): Fetching<readonly Uint8Array[]> {
-  const records = revisions.map((revision) => cache.record(revision));
+  const isLarge = revisions.length >= MANY;
+  const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
   if (isComplete(records)) return records;
   const missing = revisions.filter((_, at) => records[at] === undefined);
   const fetched = must(yield missing, "records that are asked for come");

@@ -141,6 +141,10 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#buffer.getRevision(main, sub) ?? this.#cache.get(main, sub);
   }
 
+  peek({ main, sub }: RevisionKey): Uint8Array | undefined {
+    return this.#buffer.getRevision(main, sub) ?? this.#cache.peek(main, sub);
+  }
+
   admits(first: RevisionKey): boolean {
     return this.#doorkeeper.admits(first);
   }

@@ -23,6 +23,7 @@ import { varintSize, WireWriter } from "../proto/wire.ts";
 const SLICE_RECORDS = 2000;
 /** Fewer records are garbage before they grow old. */
 const LEAST_SHEET_RECORDS = 256;
+const SAMPLED_RECORDS = 8;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
 /** The answer to a range. Its records are decoded only for those who look into `kvs`. */
@@ -112,9 +113,12 @@ export function* answerRange(
   return new RangeAnswer(frame, frame.arrange ? yield* frame.arrange(records) : records);
 }
 
-/** Judged by the last record, which is the last to be cached. What memory holds already need not be copied twice. */
+/** Judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */
 function isMuchToFetch(cache: RecordCache, needs: RangePlan["needs"]): boolean {
-  return needs.length >= LEAST_SHEET_RECORDS && cache.record(must(needs.at(-1))) === undefined;
+  if (needs.length < LEAST_SHEET_RECORDS) return false;
+  const step = Math.ceil(needs.length / SAMPLED_RECORDS);
+  for (let at = needs.length - 1; at >= 0; at -= step) if (!cache.peek(must(needs[at]))) return true;
+  return false;
 }
 
 /** Plans a range and answers it. */

@@ -43,6 +43,12 @@ export class ValueCache {
     return old;
   }
 
+  /** The same for a large read, whose records do not count as used: it would copy a whole generation, and push out the other one. */
+  peek(main: Revision, sub: number): Uint8Array | undefined {
+    this.#unaskedTurns = 0;
+    return this.#young.get(main, sub) ?? this.#old.get(main, sub);
+  }
+
   /** For a record that may be a small part of something large. Copies share slabs: V8 frees buffers one by one, while the loop waits. */
   setCopy(main: Revision, sub: number, record: Uint8Array): void {
     if (this.#makeRoom(main, sub, record)) this.#young.set(main, sub, this.#young.copies.copyOf(record));

@@ -4,10 +4,11 @@ import type { RevisionKey } from "../../../server/backend/revision.ts";
 import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
 import { recordsOf, type Fetching } from "../../../server/mvcc/fetching.ts";
 import { readRange } from "../../../server/mvcc/range-answer.ts";
+import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { TestMachine } from "../../support/test-machine.ts";
 
-const NO_CACHE = { record: () => undefined, admits: () => false, remember: () => undefined };
+const NO_CACHE = { record: () => undefined, peek: () => undefined, admits: () => false, remember: () => undefined };
 
 function revisions(from: number, count: number): RevisionKey[] {
   return Array.from({ length: count }, (_, at) => ({ main: from + at, sub: 0, isTombstone: false }));
@@ -40,6 +41,21 @@ test("few records are remembered at once, many only when they are read again soo
   expect([remembered(1, 31), remembered(1, 2000), remembered(2, 2000), remembered(1, 2000)]).toEqual([31, 0, 0, 2000]);
   for (let other = 1000; other < 1200; other++) remembered(other, 40);
   expect(remembered(1, 2000)).toBe(0);
+});
+
+test("a large read of what is in memory pushes nothing out", () => {
+  const values = new ValueCache(2 * 100 * (1000 + 128));
+  const all = revisions(1, 190);
+  values.get(0, 0);
+  for (const { main } of all) values.set(main, 0, new Uint8Array(1000));
+  const cache = {
+    ...NO_CACHE,
+    record: ({ main }: RevisionKey) => values.get(main, 0),
+    peek: ({ main }: RevisionKey) => values.peek(main, 0),
+  };
+  const { bytes } = values;
+  expect(recordsOf(cache, all).next().done).toBe(true);
+  expect(values.bytes).toBe(bytes);
 });
 
 test("many small records that a reader keeps share few buffers", () => {
