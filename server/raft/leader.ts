@@ -26,7 +26,7 @@ export function stepLeader(raft: RaftState, message: Message): ProposalResult {
 }
 
 const handlers: Handlers = {
-  [MessageType.Beat]: (raft) => broadcastHeartbeat(raft, raft.reads.lastContext),
+  [MessageType.Beat]: broadcastHeartbeat,
   [MessageType.CheckQuorum]: checkQuorum,
   [MessageType.ReadIndex]: handleReadIndex,
 };

@@ -153,7 +153,7 @@ export class RawNode {
 
   /** A leader sends a member a heartbeat before it is due. Other roles do nothing. */
   sendHeartbeat(to: NodeId): void {
-    if (this.#raft.role === "leader") sendHeartbeat(this.#raft, to, this.#raft.reads.lastContext);
+    if (this.#raft.role === "leader") sendHeartbeat(this.#raft, to);
   }
 
   /** Messages to this member could not be delivered. */

@@ -27,10 +27,10 @@ export function releaseEarlyReads(raft: RaftState): void {
 
 /** A follower has confirmed the leader; with a quorum the read and all before it are answered. */
 export function acknowledgeRead(raft: RaftState, { from, context }: Message): void {
-  if (raft.config.readOnly !== "safe" || context === undefined || context.length === 0) return;
-  const acks = raft.reads.acknowledge(from, context);
-  if (acks === undefined || raft.tracker.ackResult(acks) !== "won") return;
-  for (const { request, index } of raft.reads.takeUpTo(context)) answerRead(raft, request, index);
+  if (raft.config.readOnly !== "safe" || context === undefined) return;
+  raft.reads.acknowledge(from, context);
+  for (const { request, index } of raft.reads.takeConfirmed(raft.tracker.configuration))
+    answerRead(raft, request, index);
 }
 
 function hasCommittedInTerm(raft: RaftState): boolean {
@@ -42,10 +42,8 @@ function confirmRead(raft: RaftState, request: Message): void {
     answerRead(raft, request, raft.log.committed);
     return;
   }
-  const context = readContextOf(request);
-  raft.reads.add(request, raft.log.committed);
-  raft.reads.acknowledge(raft.id, context);
-  broadcastHeartbeat(raft, context);
+  raft.reads.add(raft.id, { request, index: raft.log.committed });
+  broadcastHeartbeat(raft);
 }
 
 /**

@@ -1,6 +1,8 @@
 import { must } from "../base/assert.ts";
+import { Fifo } from "../base/fifo.ts";
 import type { Index, NodeId } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
+import { jointCommittedIndex, type JointConfig } from "./quorum-joint.ts";
 
 /** The commit index at which a read that was asked for with this context may be served. */
 export interface ReadState {
@@ -13,50 +15,51 @@ export interface PendingRead {
   readonly request: Message;
   /** The commit index when the request came: what the read has to see. */
   readonly index: Index;
-  readonly acks: Map<NodeId, boolean>;
 }
 
 /** Reads beyond this many are dropped; who asked asks again. */
 export const MAX_PENDING_READS = 4096;
 
-/** The reads that wait for confirmation, in the order in which they came; one is known by its context. */
+const CONTEXT_BYTES = 8;
+
+/**
+ * The reads of one term that wait for confirmation, in the order in which they came. A heartbeat's context is how many there have been,
+ * little-endian, as in etcd 3.7. It must not be a read's own id: an id may come twice, and a late answer to the first heartbeat would then
+ * confirm reads that began after it was given.
+ */
 export class ReadQueue {
-  /** A Map keeps its order of insertion, so it is the queue too. */
-  readonly #reads = new Map<string, PendingRead>();
-  #last: Uint8Array | undefined;
+  readonly #waiting = new Fifo<PendingRead>();
+  #count = 0;
+  /** How many reads each member has confirmed. */
+  readonly #confirmed = new Map<NodeId, number>();
 
-  /** The newest waiting read's context, which heartbeats carry to have it confirmed. */
-  get lastContext(): Uint8Array | undefined {
-    return this.#last;
+  /** What heartbeats carry to have all reads confirmed that wait; undefined if none does. */
+  get context(): Uint8Array | undefined {
+    if (this.#waiting.length === 0) return undefined;
+    const context = new Uint8Array(CONTEXT_BYTES);
+    for (let at = 0, rest = this.#count; rest > 0; rest = Math.floor(rest / 256)) context[at++] = rest % 256;
+    return context;
   }
 
-  /** Adds a read unless its context waits already. */
-  add(request: Message, index: Index): void {
-    const context = readContextOf(request);
-    const key = keyOf(context);
-    if (this.#reads.has(key) || this.#reads.size >= MAX_PENDING_READS) return;
-    this.#reads.set(key, { request, index, acks: new Map() });
-    this.#last = context;
+  /** Adds a read, which the leader confirms itself. */
+  add(leader: NodeId, read: PendingRead): void {
+    if (this.#waiting.length >= MAX_PENDING_READS) return;
+    this.#waiting.push(read);
+    this.#confirmed.set(leader, ++this.#count);
   }
 
-  /** Notes a confirmation and returns all that there are; undefined if no such read waits. */
-  acknowledge(id: NodeId, context: Uint8Array): ReadonlyMap<NodeId, boolean> | undefined {
-    const read = this.#reads.get(keyOf(context));
-    read?.acks.set(id, true);
-    return read?.acks;
+  /** A member has given back the context of a heartbeat. One that no heartbeat had is passed over. */
+  acknowledge(id: NodeId, context: Uint8Array): void {
+    if (context.length !== CONTEXT_BYTES) return;
+    const count = context.reduceRight((high, byte) => high * 256 + byte, 0);
+    if (count <= this.#count && count > (this.#confirmed.get(id) ?? 0)) this.#confirmed.set(id, count);
   }
 
-  /** Takes out the read with this context and all before it: whoever confirmed the later has confirmed them. */
-  takeUpTo(context: Uint8Array): readonly PendingRead[] {
-    const last = keyOf(context);
-    if (!this.#reads.has(last)) return [];
+  /** Takes out the reads that a quorum has confirmed. */
+  takeConfirmed(voters: JointConfig): readonly PendingRead[] {
+    const confirmed = jointCommittedIndex(voters, (id) => this.#confirmed.get(id));
     const taken: PendingRead[] = [];
-    for (const [key, read] of this.#reads) {
-      taken.push(read);
-      this.#reads.delete(key);
-      if (key === last) break;
-    }
-    if (this.#reads.size === 0) this.#last = undefined;
+    while (this.#waiting.length > Math.max(0, this.#count - confirmed)) taken.push(must(this.#waiting.take()));
     return taken;
   }
 }
@@ -64,8 +67,4 @@ export class ReadQueue {
 /** The context with which a read was asked for: it travels as the data of the message's only entry. */
 export function readContextOf(request: Message): Uint8Array {
   return must(request.entries[0]?.data, "a read request carries a context");
-}
-
-function keyOf(context: Uint8Array): string {
-  return String.fromCharCode(...context);
 }

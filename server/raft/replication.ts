@@ -63,17 +63,17 @@ function sendSnapshotAfter(raft: RaftState, to: NodeId, progress: Progress, chan
   return true;
 }
 
-/** Tells everyone that the leader is there; the context lets them confirm reads. */
-export function broadcastHeartbeat(raft: RaftState, context: Uint8Array | undefined): void {
-  for (const id of raft.tracker.ids) sendHeartbeat(raft, id, context);
+/** Tells everyone that the leader is there. Their answers confirm the reads that wait. */
+export function broadcastHeartbeat(raft: RaftState): void {
+  for (const id of raft.tracker.ids) sendHeartbeat(raft, id);
 }
 
 /** The same to one member; nothing to the leader itself, or to a stranger. */
-export function sendHeartbeat(raft: RaftState, to: NodeId, context: Uint8Array | undefined): void {
+export function sendHeartbeat(raft: RaftState, to: NodeId): void {
   const progress = raft.tracker.get(to);
   if (to === raft.id || progress === undefined) return;
   // Never beyond what the follower is known to share: the rest of its log may differ from ours.
   const commit = Math.min(progress.match, raft.log.committed);
-  send(raft, { type: MessageType.Heartbeat, to, commit, context });
+  send(raft, { type: MessageType.Heartbeat, to, commit, context: raft.reads.context });
   progress.sentCommit(commit);
 }

@@ -190,6 +190,54 @@ describe("linearizable reads", () => {
     expect(group.readStates.get(2n)).toEqual([]);
   });
 
+  test("are each answered when a member asks twice with one id, as older etcds do", () => {
+    const group = new RawNodeGroup({ ...three, learners: [4n] });
+    group.elect(1n);
+    group.sent.length = 0;
+    group.node(4n).readIndex(bytes("same"));
+    group.node(4n).readIndex(bytes("same"));
+    group.settle();
+    expect(group.readStates.get(4n)).toHaveLength(2);
+    const heartbeats = group.sent.filter(({ type, to }) => type === MessageType.Heartbeat && to === 2n);
+    expect(heartbeats.map(({ context }) => Buffer.from(context!).toString("hex"))).toEqual([
+      "0100000000000000",
+      "0200000000000000",
+    ]);
+  });
+
+  test("are not confirmed by a late answer to the heartbeat for an id that has come again", () => {
+    const group = new RawNodeGroup({ ...three, learners: [4n] }, { checkQuorum: false });
+    const deposed = group.elect(1n);
+    group.node(4n).readIndex(bytes("again"));
+    group.settle();
+    const request = group.sent.find(({ type }) => type === MessageType.ReadIndex)!;
+    const answer = group.sent.findLast(({ type, from }) => type === MessageType.HeartbeatResp && from === 3n)!;
+    group.cutOff.add(1n);
+    group.elect(3n).propose([bytes("x")]);
+    group.settle();
+    deposed.readIndex(bytes("stale"));
+    deposed.step(request);
+    deposed.step(answer);
+    group.settle();
+    expect(group.readStates.get(1n)).toEqual([]);
+  });
+
+  test.each([["0200000000000000"], ["0100000000000001"], ["01"], ["010000000000000000"]])(
+    "are not confirmed by the context %s, which no heartbeat had",
+    (hex) => {
+      const group = new RawNodeGroup(three);
+      const leader = group.elect(1n);
+      group.cutOff.add(2n).add(3n);
+      leader.readIndex(bytes("x"));
+      const { term } = leader.basicStatus();
+      leader.step(
+        makeMessage({ type: MessageType.HeartbeatResp, from: 2n, to: 1n, term, context: Buffer.from(hex, "hex") }),
+      );
+      group.settle();
+      expect(group.readStates.get(1n)).toEqual([]);
+    },
+  );
+
   test("wait until a new leader has committed in its term, even if it is the only voter", () => {
     const group = new RawNodeGroup({ voters: [1n] });
     const node = group.node(1n);
