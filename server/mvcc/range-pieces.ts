@@ -5,7 +5,7 @@ import { FoundVersions } from "./found-versions.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
 import { answerRange, type RangeAnswer } from "./range-answer.ts";
-import { limitOf, readRevision, stripOf, type RangeView } from "./range-plan.ts";
+import { arrangeOf, limitOf, readRevision, sorted, stripOf, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /** Bytes of records in one piece, unless one alone has more: many clients take no message above 4 MiB. */
@@ -14,7 +14,7 @@ const PIECE_BYTES = 1024 * 1024;
 /**
  * A range in pieces, all at one revision, in the order of the keys. Only the versions of one slice of the index are held at a time. The
  * last piece says what is known in the end: header, `more` and `count`. Whoever reads them holds a pin from the first to the last.
- * A sort target changes no order. etcd sorts each piece by it, and loses keys by that.
+ * A sort target counts only where all is in one piece, which etcd's own suite expects. etcd sorts each piece by it, and loses keys by that.
  */
 export class RangePieces {
   readonly #view: RangeView;
@@ -56,13 +56,21 @@ export class RangePieces {
       if (this.#rest) yield;
     }
     const request = this.#request;
-    const needs = this.#cut();
-    this.#sent += needs.length;
+    const cut = this.#cut();
     this.#isOver = found.versions.length === 0 && !this.#rest;
+    const isWhole = this.#isOver && this.#sent === 0;
+    const needs = isWhole ? yield* sorted(cut, request) : cut;
+    this.#sent += needs.length;
     const header = this.#isOver ? revisionHeader(this.#startRevision) : undefined;
     const count = this.#isOver ? found.count : 0;
     const more = count > this.#sent && !request.countOnly;
-    const frame = { header, more, count, strip: stripOf(this.#view, request), arrange: undefined };
+    const frame = {
+      header,
+      more,
+      count,
+      strip: stripOf(this.#view, request),
+      arrange: isWhole ? arrangeOf(request) : undefined,
+    };
     return { read: answerRange(this.#cache, { needs, frame }, this.#allowance) };
   }
 

@@ -86,7 +86,7 @@ export function stripOf(view: RangeView, { keysOnly, sortTarget }: RangeRequest)
 }
 
 /** What a range that is sorted by value does to its records. */
-function arrangeOf(request: RangeRequest): RangeFrame["arrange"] {
+export function arrangeOf(request: RangeRequest): RangeFrame["arrange"] {
   return request.sortTarget === SortTarget.VALUE ? (records) => byValue(records, request, limitOf(request)) : undefined;
 }
 
@@ -144,7 +144,7 @@ function* contenders(versions: KeyVersion[], request: RangeRequest): Slices<KeyV
  * In the order that a request asks for, as far as that needs no values. The index gives keys in ascending order; by any other target
  * than the key NONE means ascending, too.
  */
-function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
+export function* sorted(found: readonly KeyVersion[], request: RangeRequest): Slices<readonly KeyVersion[]> {
   const isDescending = request.sortOrder === SortOrder.DESCEND;
   const by = (field: (version: KeyVersion) => number): Slices<readonly KeyVersion[]> =>
     sortInSlices(found, (a, b) => (isDescending ? field(b) - field(a) : field(a) - field(b)));

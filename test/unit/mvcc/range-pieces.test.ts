@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 import { RangePieces } from "../../../server/mvcc/range-pieces.ts";
 import { StreamedRange } from "../../../server/mvcc/streamed-range.ts";
 import {
+  RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
   RangeResponseSchema,
   RangeStreamResponseSchema,
@@ -96,6 +97,26 @@ test("the last piece has keys, though only dead ones follow a large one", () => 
   m.apply({ deleteRange: { key: bytes("c"), rangeEnd: bytes("d") } });
   expect(piecesOf(m, ALL).map(({ kvs }) => kvs.length)).toEqual([1, 1]);
 });
+
+test.each([
+  [SortTarget.VALUE, 1, "cba"],
+  [SortTarget.MOD, 1, "bca"],
+  [SortTarget.VALUE, 400_000, "abc"],
+  [SortTarget.MOD, 400_000, "abc"],
+])(
+  "sort target %i orders values of %i bytes only if they are one piece (etcd's TestKVGetStream)",
+  (sortTarget, length, order) => {
+    const m = new TestMachine();
+    for (const [key, value] of [
+      ["b", "2"],
+      ["c", "1"],
+      ["a", "3"],
+    ] as const)
+      m.put(key, value.repeat(length));
+    const keys = piecesOf(m, { ...ALL, sortTarget }).flatMap(({ kvs }) => kvs.map(({ key }) => key));
+    expect(Buffer.concat(keys).toString()).toBe(order);
+  },
+);
 
 test("a message is what the generated codec makes of it", () => {
   const m = new TestMachine();
