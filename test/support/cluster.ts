@@ -1,5 +1,15 @@
 import { spawn, type ChildProcess } from "node:child_process";
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, statSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient, type ClientTls } from "./etcd-client.ts";
@@ -7,6 +17,8 @@ import { freePorts } from "./free-ports.ts";
 import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
+/** What a member logs when an exception has ended a request, a stream or a connection. */
+const BUG = "a bug has ended the work for a client";
 /** What a server logs when clients may come; etcd's words. */
 const READY = "ready to serve client requests";
 const READY_TIMEOUT_MS = 120_000;
@@ -142,6 +154,15 @@ export class ClusterMember {
     if (found === "ended") throw new Error(`${this.name} ended:\n${this.lastLog()}`);
   }
 
+  /** The first line of its log that has a text. */
+  lineWith(text: string): string | undefined {
+    const log = existsSync(this.logPath) ? readFileSync(this.logPath) : Buffer.alloc(0);
+    const at = log.indexOf(text);
+    if (at < 0) return undefined;
+    const end = log.indexOf("\n", at);
+    return log.toString("utf8", log.lastIndexOf("\n", at) + 1, end < 0 ? log.length : end);
+  }
+
   /** The last lines of its log, for error messages. */
   lastLog(lines = 15): string {
     return readFileSync(this.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
@@ -257,12 +278,14 @@ export class Cluster {
     );
   }
 
-  /** Kills what runs and removes every file, unless the harness keeps them to be looked at. */
+  /** Kills what runs and removes every file, unless the harness keeps them to be looked at. Rejects if a member has logged a bug: its clients may have tried again. */
   async destroy(keepFiles = false): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
     for (const member of this.#members) member.client.close();
+    const bugs = this.#members.flatMap((member) => member.lineWith(BUG) ?? []);
     if (keepFiles) console.log(`files are kept in ${this.folder}`);
     else rmSync(this.folder, { recursive: true, force: true });
+    if (bugs.length > 0) throw new Error(`members have met bugs:\n${bugs.join("\n")}`);
   }
 
   async #place() {
