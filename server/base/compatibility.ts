@@ -36,6 +36,10 @@ export interface Compatibility {
   readonly logsV2Discovery: boolean;
   /** Whether a restart logs where in the log raft begins, and with which members. */
   readonly logsRestartSnapshot: boolean;
+  /** Whether the span of a call has spans of its operations within it. */
+  readonly hasOperationSpans: boolean;
+  /** Whether it names method and status as OpenTelemetry's conventions did at first: `rpc.service`, `rpc.grpc.status_code`. */
+  readonly hasOlderRpcAttributes: boolean;
 }
 
 /** By the value of the flag. */
@@ -58,6 +62,8 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     localAddressField: "experimental-local-address",
     logsV2Discovery: true,
     logsRestartSnapshot: false,
+    hasOperationSpans: false,
+    hasOlderRpcAttributes: true,
   },
   "3.7": {
     version: "3.7.4",
@@ -77,6 +83,8 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     localAddressField: "local-address",
     logsV2Discovery: false,
     logsRestartSnapshot: true,
+    hasOperationSpans: true,
+    hasOlderRpcAttributes: false,
   },
 };
 

@@ -32,6 +32,7 @@ import { MemberRun, type MemberStep } from "../main/member-run.ts";
 import { identityAnswer } from "../main/member-standing.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { tlsOf } from "../main/tls.ts";
+import { tracerOf } from "../main/tracer-of.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 
 interface MemberFlags {
@@ -132,6 +133,7 @@ async function superviseMember(
     const peerTls = { ...peer, security: peerSecurity };
     const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
+    const tracer = await tracerOf(config, logger);
     await logHome.listen();
     await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
@@ -139,7 +141,18 @@ async function superviseMember(
     const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
     const ports = { clientPort, clientHttp, logHome, peerTls };
-    const run = await MemberRun.open({ taker, config, auth, logger, metrics, ...ports, guard, onFatal, onStep });
+    const run = await MemberRun.open({
+      taker,
+      config,
+      auth,
+      logger,
+      metrics,
+      tracer,
+      ...ports,
+      guard,
+      onFatal,
+      onStep,
+    });
     clientPort.startHttp(clientHttp);
     logHome.serve(
       memberAnswer({
@@ -153,6 +166,7 @@ async function superviseMember(
       logger.info("received signal; shutting down", { signal });
       await run.stop();
       logHome.stop();
+      await tracer?.close();
       // A pod that was told to stop and did has not failed.
       process.exit(0);
     });

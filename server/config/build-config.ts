@@ -18,6 +18,7 @@ import type { ServerUrl } from "./server-url.ts";
 import { gatesOfRelease } from "./release-flags.ts";
 import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
+import { tracingOf } from "./tracing.ts";
 
 /** Makes the configuration out of settings that have been validated; what still can be wrong is text within text. */
 export function buildConfig(settings: Settings, defaultHost: string | undefined): Parsed<Config> {
@@ -147,6 +148,7 @@ function observation(settings: Settings, logRotation: LogRotation | undefined) {
     logRotation,
     warningApplyDurationMs: settings.get("warning-apply-duration"),
     warningUnaryRequestDurationMs: settings.get("warning-unary-request-duration"),
+    tracing: tracingOf(settings),
   };
 }
 

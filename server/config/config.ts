@@ -117,4 +117,14 @@ export interface Config {
   readonly logRotation: LogRotation | undefined;
   readonly warningApplyDurationMs: number;
   readonly warningUnaryRequestDurationMs: number;
+  readonly tracing: TracingConfig | undefined;
+}
+
+/** Where spans go, and how many. */
+export interface TracingConfig {
+  readonly address: string;
+  readonly serviceName: string;
+  readonly instanceId: string;
+  /** From 0 to 1. */
+  readonly sampledShare: number;
 }

@@ -6,6 +6,7 @@ import { isIpAddress, isTlsUrl, splitHostPort } from "./server-url.ts";
 import type { ServerUrl } from "./server-url.ts";
 import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
+import { flawOfTracing } from "./tracing.ts";
 
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
 const CONNECTION_THREADS_MAX = 64;
@@ -23,6 +24,7 @@ export function invalidityOf(settings: Settings, { isFromFlags }: { isFromFlags:
     flawOfDiscovery,
     rhythm,
     threads,
+    flawOfTracing,
     ...ofFlags,
     gates,
     checks,

@@ -21,6 +21,7 @@ import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { DiskLock } from "../ports/disk.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Logger } from "../ports/logger.ts";
+import type { Tracer } from "../ports/tracer.ts";
 import type { ClientHttp } from "./client-http.ts";
 import { maxMessageBytes, type ClientPort } from "./client-port.ts";
 import type { LogHome } from "./log-home.ts";
@@ -51,6 +52,7 @@ export interface MemberRunOptions {
   readonly auth: ServiceAuth;
   readonly logger: Logger;
   readonly metrics: ScrapableMetrics;
+  readonly tracer: Tracer | undefined;
   readonly logHome: LogHome;
   readonly clientPort: ClientPort;
   readonly clientHttp: ClientHttp;
@@ -252,12 +254,12 @@ export class MemberRun {
 
   /** Serves clients as soon as the cluster knows this member. */
   async #serve(node: Node): Promise<void> {
-    const { config, logger, auth, clientPort, clientHttp, metrics, guard } = this.#options;
+    const { config, logger, auth, clientPort, clientHttp, metrics, tracer, guard } = this.#options;
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await this.#publishedOrLonely(node);
     if (this.#isStopping || this.#standing.kind !== "starting") return;
     observeNode(node, metrics, nodeIdentity(config));
-    const methods = nodeMethods(node, config, auth);
+    const methods = nodeMethods(node, config, auth, tracer);
     const observers = callObservers(methods, metrics, { config, logger });
     clientHttp.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),

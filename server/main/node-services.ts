@@ -1,24 +1,32 @@
 import { hexId } from "../base/ids.ts";
 import { checkHealth, runCheck } from "../api/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
+import { traceCalls } from "../api/trace-calls.ts";
 import type { Config } from "../config/config.ts";
 import type { HttpSources } from "../gateway/http-handler.ts";
 import type { Node } from "../node/node.ts";
 import { callMetrics } from "../observability/call-metrics.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
+import type { Tracer } from "../ports/tracer.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { maxMessageBytes } from "./client-port.ts";
 
 /** All gRPC methods of a member. */
-export function nodeMethods(node: Node, config: Config, auth: ServiceAuth): readonly BoundMethod[] {
+export function nodeMethods(
+  node: Node,
+  config: Config,
+  auth: ServiceAuth,
+  tracer: Tracer | undefined,
+): readonly BoundMethod[] {
   const limits = {
     maxTxnOps: config.maxTxnOps,
     watchFragmentBytes: maxMessageBytes(config),
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  return clientServices(node, limits, auth);
+  const methods = clientServices(node, limits, auth);
+  return tracer ? traceCalls(methods, tracer, config.compatibility) : methods;
 }
 
 /** What is told of every call, whoever carries it: it is counted, and one that took long is logged (etcd's words). */

@@ -17,6 +17,7 @@ import { nodeIdentity } from "./node-identity.ts";
 import { startFields } from "./start-fields.ts";
 import { startMember } from "./start-member.ts";
 import { tlsOf } from "./tls.ts";
+import { tracerOf } from "./tracer-of.ts";
 import { onShutdownSignal } from "./signals.ts";
 
 /** Running calls may take this long to end after a signal: etcd's request timeout. */
@@ -33,6 +34,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const { clientServer, clientFiles, peer: peerTls } = await tlsOf(config, logger);
     const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
+    const tracer = await tracerOf(config, logger);
     // Bound before the disk is touched: a used port must not leave half a data dir behind.
     await logHome.listen();
     await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
@@ -43,6 +45,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
       await clientPort.stop(STOP_GRACE_MS);
       await node.stop();
       logHome.stop();
+      await tracer?.close();
     });
     observeNode(node, metrics, nodeIdentity(config));
     observeEventLoopDelay(metrics);
@@ -50,7 +53,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     clientPort.startProbes(http.probes);
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await node.published;
-    const methods = nodeMethods(node, config, auth);
+    const methods = nodeMethods(node, config, auth, tracer);
     const observers = callObservers(methods, metrics, { config, logger });
     http.serveGateway(node, methods, {
       maxReceiveBytes: maxMessageBytes(config),

@@ -7,3 +7,6 @@ export type FlagRow = Rows<"removedFlags" | "bootstrapFlags" | "unknownGates" | 
 
 /** Those that show in the log. */
 export type LogRow = Rows<"localAddressField" | "logsV2Discovery" | "logsRestartSnapshot">;
+
+/** Those that show in spans: `tracing.test.ts` compares them with etcd's. */
+export type SpanRow = Rows<"hasOperationSpans" | "hasOlderRpcAttributes">;

@@ -18,7 +18,7 @@ import { answerOf } from "../../support/compared-answers.ts";
 import { startServer } from "../../support/etcd-binaries.ts";
 import { bytes } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
-import type { FlagRow, LogRow } from "../../support/flag-row.ts";
+import type { FlagRow, LogRow, SpanRow } from "../../support/flag-row.ts";
 import { hashAgreement } from "../../support/hash-agreement.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
@@ -64,7 +64,7 @@ const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
 };
 
 /** The answer that shows each difference; the compiler refuses one without. Streams with TLS have the last test. */
-const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | "maxTlsStreams">, string>> = {
+const SHOWN_BY: Readonly<Record<Exclude<keyof Compatibility, FlagRow | LogRow | SpanRow | "maxTlsStreams">, string>> = {
   version: "versions",
   release: "down to 3.6",
   keysOnlyHasLease: "keys only",

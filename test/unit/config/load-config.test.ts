@@ -140,6 +140,15 @@ describe("a configuration", () => {
       '--advertise-client-urls "unix:///x" must be "host:port" (missing port in address)',
     ],
     ["--heartbeat-interval 0", "--heartbeat-interval must be >0 (set to 0ms)"],
+    ["--enable-distributed-tracing --distributed-tracing-sampling-rate=-1", "tracing sampling rate must be positive"],
+    [
+      "--enable-distributed-tracing --distributed-tracing-sampling-rate=1000001",
+      "tracing sampling rate must be less than 1000000",
+    ],
+    [
+      "--enable-distributed-tracing --distributed-tracing-address=http://a:1",
+      '--distributed-tracing-address must be "host:port", not "http://a:1"',
+    ],
     ["--election-timeout 0", "--election-timeout must be >0 (set to 0ms)"],
     [
       "--heartbeat-interval 201",

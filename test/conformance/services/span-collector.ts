@@ -1,0 +1,92 @@
+import { Server, ServerCredentials, type sendUnaryData, type ServerUnaryCall } from "@grpc/grpc-js";
+import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { promisify } from "node:util";
+
+/** A span as it has come, with ids in hex. Its attributes have those of the resource among them. */
+export interface CollectedSpan {
+  readonly name: string;
+  readonly traceId: string;
+  readonly id: string;
+  readonly parentId: string;
+  /** 1: internal, 2: server. */
+  readonly kind: number;
+  readonly hasFailed: boolean;
+  readonly attributes: Readonly<Record<string, unknown>>;
+}
+
+const EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
+const ERROR = 2n;
+
+/** Takes spans by OTLP over gRPC, as OpenTelemetry's collector does. */
+export class SpanCollector implements Disposable {
+  readonly spans: CollectedSpan[] = [];
+  readonly #server = new Server();
+
+  /** Resolves with its address. */
+  async listen(): Promise<string> {
+    const take = ({ request }: ServerUnaryCall<Buffer, Buffer>, answer: sendUnaryData<Buffer>): void => {
+      this.spans.push(...new Fields(request).messages(1).flatMap(spansOf));
+      answer(null, Buffer.alloc(0));
+    };
+    this.#server.register(EXPORT, take, asItIs, asItIs, "unary");
+    const bind = promisify(this.#server.bindAsync.bind(this.#server));
+    return `127.0.0.1:${String(await bind("127.0.0.1:0", ServerCredentials.createInsecure()))}`;
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.forceShutdown();
+  }
+}
+
+function asItIs(bytes: Buffer): Buffer {
+  return bytes;
+}
+
+/** Field numbers are those of opentelemetry/proto/trace/v1/trace.proto. */
+function spansOf(ofResource: Fields): CollectedSpan[] {
+  const resource = ofResource.messages(1).flatMap((each) => each.messages(1));
+  const spans = ofResource.messages(2).flatMap((scope) => scope.messages(2));
+  return spans.map((span) => ({
+    name: span.text(5),
+    traceId: span.text(1, "hex"),
+    id: span.text(2, "hex"),
+    parentId: span.text(4, "hex"),
+    kind: Number(span.number(6)),
+    hasFailed: span.messages(15)[0]?.number(3) === ERROR,
+    attributes: Object.fromEntries([...resource, ...span.messages(9)].map(attributeOf)),
+  }));
+}
+
+function attributeOf(pair: Fields): readonly [string, unknown] {
+  const [value] = pair.messages(2);
+  const flag = value?.number(2);
+  return [pair.text(1), flag === undefined ? (value?.number(3) ?? value?.text(1)) : flag === 1n];
+}
+
+/** A message without its schema. */
+class Fields {
+  readonly #bytes = new Map<number, Uint8Array[]>();
+  readonly #numbers = new Map<number, bigint>();
+
+  constructor(bytes: Uint8Array) {
+    for (const reader = new BinaryReader(bytes); reader.pos < reader.len;) {
+      const [field, type] = reader.tag();
+      if (type === WireType.Varint) this.#numbers.set(field, BigInt(reader.int64()));
+      else if (type === WireType.LengthDelimited)
+        this.#bytes.set(field, [...(this.#bytes.get(field) ?? []), reader.bytes()]);
+      else reader.skip(type);
+    }
+  }
+
+  messages(field: number): Fields[] {
+    return (this.#bytes.get(field) ?? []).map((bytes) => new Fields(bytes));
+  }
+
+  text(field: number, encoding: BufferEncoding = "utf8"): string {
+    return Buffer.from(this.#bytes.get(field)?.[0] ?? []).toString(encoding);
+  }
+
+  number(field: number): bigint | undefined {
+    return this.#numbers.get(field);
+  }
+}

@@ -1,0 +1,118 @@
+import { expect, onTestFinished, test } from "vitest";
+import { Client } from "../../../server/client/client.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
+
+const TRACE = "0af7651916cd43dd8448eb211c80319c";
+const PARENT = "b7ad6b7169203331";
+const SAMPLED = { metadata: { traceparent: `00-${TRACE}-${PARENT}-01` } };
+/** What etcd says of the connection, and Kvorum does not. */
+const ADDRESSES = /^(net\.sock|server)\./;
+
+/** Runs a lone member that traces while a client does something, and stops it. Resolves with its log. */
+async function whileTracing(
+  server: string,
+  flags: readonly string[],
+  work: (client: Client) => Promise<unknown>,
+): Promise<string> {
+  const cluster = await Cluster.create({
+    binary: serverBinary(server),
+    size: 1,
+    flags: ["--enable-distributed-tracing", ...flags],
+  });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  const client = new Client({ endpoints: cluster.endpoints });
+  await work(client).finally(() => client.close());
+  await cluster.member(0).stop();
+  return cluster.member(0).lastLog(100);
+}
+
+async function spansOf(
+  server: string,
+  rate: number,
+  work: (client: Client) => Promise<unknown>,
+): Promise<CollectedSpan[]> {
+  using collector = new SpanCollector();
+  const flags = {
+    address: await collector.listen(),
+    "service-name": "store",
+    "instance-id": "one",
+    "sampling-rate": rate,
+  };
+  await whileTracing(
+    server,
+    Object.entries(flags).map(([name, value]) => `--distributed-tracing-${name}=${String(value)}`),
+    work,
+  );
+  return collector.spans;
+}
+
+async function everyOperation({ kv, lease, watch, cluster }: Client, hasRangeStream: boolean): Promise<void> {
+  const [key, rangeEnd] = [bytes("a"), bytes("z")];
+  await lease.leaseGrant({ ID: 5n, TTL: 60n }, SAMPLED);
+  await kv.put({ key, value: bytes("secret") }, SAMPLED);
+  await kv.put({ key: bytes("not sampled") });
+  await kv.range({ key, rangeEnd, limit: 3n, keysOnly: true }, SAMPLED);
+  await expect(kv.range({ key, revision: 99n }, SAMPLED)).rejects.toThrow("future revision");
+  const put = { request: { case: "requestPut", value: { key: bytes("b"), lease: 5n } } } as const;
+  const range = { request: { case: "requestRange", value: { key: bytes("c") } } } as const;
+  await kv.txn({ compare: [{ key }], success: [range, put], failure: [range] }, SAMPLED);
+  await kv.txn({ failure: [range] }, SAMPLED);
+  await kv.deleteRange({ key, rangeEnd }, SAMPLED);
+  await kv.compact({ revision: 2n, physical: true }, SAMPLED);
+  await cluster.memberList({}, SAMPLED);
+  if (hasRangeStream) for await (const _ of kv.rangeStream({ key, rangeEnd }, SAMPLED));
+  const renewals = lease.leaseKeepAlive(SAMPLED);
+  await renewals.send({ ID: 5n });
+  renewals.end();
+  for await (const _ of renewals);
+  const events = watch.watch(SAMPLED);
+  await events.send({ requestUnion: { case: "createRequest", value: { key, rangeEnd, prevKv: true } } });
+  await events[Symbol.asyncIterator]().next();
+  events.cancel();
+  await lease.leaseRevoke({ ID: 5n }, SAMPLED);
+}
+
+/** Without what differs from run to run. */
+function outline(spans: readonly CollectedSpan[]): readonly string[] {
+  const names = new Map(spans.map(({ id, name }) => [id, name]));
+  return spans
+    .map(({ name, traceId, parentId, kind, hasFailed, attributes }) => {
+      const shown = Object.entries(attributes).filter(([key]) => !ADDRESSES.test(key));
+      const texts = shown.map(([key, value]) => `${key}=${typeof value} ${String(value)}`).toSorted();
+      return [name, traceId, names.get(parentId) ?? parentId, kind, hasFailed, ...texts].join(", ");
+    })
+    .toSorted();
+}
+
+test.each([
+  ["etcd", "source", 12],
+  ["etcd-3.7", "kvorum", 25],
+])("calls within a client's trace have the spans that they have at %s", async (theirs, ours, count) => {
+  const work = (client: Client): Promise<void> => everyOperation(client, theirs === "etcd-3.7");
+  const [expected, found] = await Promise.all([spansOf(theirs, 0, work), spansOf(ours, 0, work)]);
+  expect(outline(found)).toEqual(outline(expected));
+  expect(found).toHaveLength(count);
+});
+
+test("calls outside a trace are sampled by the rate, long keys are cut, and large ids are exact", async () => {
+  const spans = await spansOf("kvorum", 1_000_000, async ({ kv, lease }) => {
+    await kv.put({ key: bytes("k".repeat(100_000)) });
+    await kv.put({ key: bytes("refused") }, { metadata: { traceparent: `00-${TRACE}-${PARENT}-00` } });
+    await lease.leaseGrant({ ID: 2n ** 62n + 1n, TTL: 60n });
+  });
+  expect(spans.filter(({ kind }) => kind === 1).map(({ attributes }) => attributes["key"] ?? attributes["id"])).toEqual(
+    ["k".repeat(1024), "4611686018427387905"],
+  );
+});
+
+test("a member serves and stops without its collector, and says that spans are lost", async () => {
+  const [port] = await freePorts(1);
+  const flags = [`--distributed-tracing-address=127.0.0.1:${String(port)}`];
+  const log = await whileTracing("kvorum", flags, ({ kv }) => kv.put({ key: bytes("a") }, SAMPLED));
+  expect(log).toMatch(/ECONNREFUSED.*failed to send spans/);
+});
