@@ -40,6 +40,8 @@ export interface PeerRequest {
 export interface PeerCall extends PeerRequest {
   readonly body?: Uint8Array | string | undefined;
   readonly timeoutMs: number;
+  /** It must not arrive twice, so it is not tried again: a connection may break after the peer has taken it. */
+  readonly isOnce?: boolean;
 }
 
 export interface PeerAnswer {
@@ -79,9 +81,9 @@ export class PeerClient {
       try {
         return await this.#complete(request, call, deadlineMs - this.#options.clock.monotonicMs());
       } catch (error) {
-        // The peer closed the kept connection just when we used it again. Each of these requests may be repeated.
-        if (request.reusedSocket && isReset(error)) continue;
-        if (attempt.hasOtherWay && !isSecondWay) {
+        // The peer closed the kept connection just when we used it again.
+        if (!call.isOnce && request.reusedSocket && isReset(error)) continue;
+        if (!call.isOnce && attempt.hasOtherWay && !isSecondWay) {
           isSecondWay = true;
           continue;
         }

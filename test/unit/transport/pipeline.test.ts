@@ -1,7 +1,12 @@
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { nodeClock } from "../../../server/host/node-clock.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { makeMessage } from "../../../server/raft/make-message.ts";
-import { isRemoval } from "../../../server/transport/pipeline.ts";
+import { PeerClient } from "../../../server/transport/peer-client.ts";
+import { isRemoval, Pipeline, type PipelineOptions } from "../../../server/transport/pipeline.ts";
 
 const SELF = 1n;
 const OTHER = 2n;
@@ -16,4 +21,40 @@ test.each<[string, boolean, { readonly status?: number; readonly cluster?: strin
   const answer = { status, headers: { "x-etcd-cluster-id": cluster }, body: Buffer.from("") };
   const message = makeMessage({ type: MessageType.Prop, from, to: 3n });
   expect(isRemoval(answer, message, identity)).toBe(expected);
+});
+
+test.each([
+  ["a proposal is lost", MessageType.Prop, 1],
+  ["a heartbeat is sent again", MessageType.Heartbeat, 2],
+])("where a kept connection breaks after the peer has taken it, %s", async (_, type, times) => {
+  let posts = 0;
+  const peer = createServer((request, response) => {
+    if (++posts === 2) request.socket.resetAndDestroy();
+    else response.writeHead(204).end();
+  });
+  await once(peer.listen(0, "127.0.0.1"), "listening");
+  const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: 5000 });
+  onTestFinished(() => {
+    client.close();
+    peer.close();
+  });
+  const url = `http://127.0.0.1:${String((peer.address() as AddressInfo).port)}`;
+  let onOver: (() => void) | undefined;
+  const pipeline = new Pipeline({
+    identity,
+    client,
+    data: { headersFor: () => ({}) },
+    urls: { pick: () => url, unreachable: () => {} },
+    status: { up: () => {}, down: () => {} },
+    mayPost: () => true,
+    onSent: () => setImmediate(() => onOver?.()),
+    onLost: () => onOver?.(),
+  } as unknown as PipelineOptions);
+  for (const each of [MessageType.Heartbeat, type]) {
+    await new Promise<void>((resolve) => {
+      onOver = resolve;
+      pipeline.push(makeMessage({ type: each, from: SELF, to: OTHER }));
+    });
+  }
+  expect(posts - 1).toBe(times);
 });
