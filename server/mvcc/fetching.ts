@@ -26,8 +26,10 @@ export interface RecordCache {
 
 /** Records that are fetched at a time. */
 const BATCH = 512;
-/** From so many on, records that are fetched together make a large read. */
+/** From so many on, records that are fetched together make a large read, */
 const MANY = 32;
+/** and so do several with so many bytes. */
+const MUCH_BYTES = 256 * 1024;
 /** Batches between two pauses where memory has them all. */
 const CACHED_BATCHES = 4;
 /**
@@ -81,7 +83,7 @@ function* batchOf(
   revisions: readonly RevisionKey[],
   allowance: MemoryAllowance,
 ): Fetching<readonly Uint8Array[]> {
-  const isLarge = revisions.length >= MANY;
+  const isLarge = isLargeRead(revisions);
   const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
   if (isComplete(records)) return records;
   const missing = revisions.filter((_, at) => records[at] === undefined);
@@ -91,13 +93,19 @@ function* batchOf(
   return records.map((record) => record ?? must(fetched[next++], "what is missing was fetched"));
 }
 
+/** Versions from the index know the length of their records. */
+function isLargeRead(revisions: readonly (RevisionKey & { readonly rowBytes?: number })[]): boolean {
+  if (revisions.length < 2 || revisions.length >= MANY) return revisions.length >= MANY;
+  return revisions.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0) >= MUCH_BYTES;
+}
+
 function remember(
   cache: RecordCache,
   revisions: readonly RevisionKey[],
   records: readonly Uint8Array[],
   allowance: MemoryAllowance,
 ): void {
-  if (revisions.length >= MANY && !allowance.isJudged) {
+  if (!allowance.isJudged && isLargeRead(revisions)) {
     allowance.isJudged = true;
     if (!cache.admits(must(revisions[0]))) allowance.bytes = 0;
   }

@@ -43,6 +43,16 @@ test("few records are remembered at once, many only when they are read again soo
   expect(remembered(1, 2000)).toBe(0);
 });
 
+test("a few large values make a large read, too, but one alone does not", () => {
+  const remembered = [1, 2].map((count) => {
+    let kept = 0;
+    const versions = revisions(1, count).map((revision) => Object.assign(revision, { rowBytes: 300_000 }));
+    fetched(recordsOf({ ...NO_CACHE, remember: () => kept++ }, versions), () => new Uint8Array(300_000));
+    return kept;
+  });
+  expect(remembered).toEqual([1, 0]);
+});
+
 test("a large read of what is in memory pushes nothing out", () => {
   const values = new ValueCache(2 * 100 * (1000 + 128));
   const all = revisions(1, 190);
