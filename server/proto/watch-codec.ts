@@ -31,6 +31,8 @@ type EventList = readonly Event[] & { [FORM]?: Uint8Array };
 export interface SharingForm {
   readonly own: Uint8Array;
   readonly shared: Uint8Array;
+  /** How many bytes were made for this message: the first one makes the shared part, too. */
+  readonly madeBytes: number;
 }
 
 /** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
@@ -40,17 +42,24 @@ export function encodeWatchResponse(response: WatchResponse): Uint8Array {
   return writeList(beginResponse(response, header, sizeOfList(events)), events).buffer;
 }
 
-/** The same, where responses with the same list of events share its bytes. Undefined: the list is too short or too long for that. */
+/** The same, where responses with the same list of events share its bytes. Undefined: the list is not of that kind. */
 export function encodeSharingEvents(response: WatchResponse): SharingForm | undefined {
   const { header, cancelReason } = response;
   const events: EventList = response.events;
   if (!header || cancelReason !== "" || events.length < 2) return undefined;
-  if (!events[FORM]) {
-    const size = sizeOfList(events);
-    if (size > MAX_KEPT_LIST_BYTES) return undefined;
-    events[FORM] = writeList(new WireWriter(new Uint8Array(size)), events).buffer;
-  }
-  return { own: beginResponse(response, header, 0).buffer, shared: events[FORM] };
+  const known = events[FORM];
+  const shared = known ?? keptForm(events);
+  if (!shared) return undefined;
+  const own = beginResponse(response, header, 0).buffer;
+  return { own, shared, madeBytes: own.length + (known ? 0 : shared.length) };
+}
+
+function keptForm(events: EventList): Uint8Array | undefined {
+  // Those with previous values are one watcher's own.
+  if (events.some(({ prevKv }) => prevKv !== undefined)) return undefined;
+  const size = sizeOfList(events);
+  if (size > MAX_KEPT_LIST_BYTES) return undefined;
+  return (events[FORM] = writeList(new WireWriter(new Uint8Array(size)), events).buffer);
 }
 
 /** Writes all but the events, and leaves so much room for them. */

@@ -217,7 +217,10 @@ test("answers of a watch are written as by the generated codec, also a second ti
       for (const watchId of [answer.watchId, 7n]) {
         const form = encodeSharingEvents({ ...answer, watchId });
         expect(form !== undefined).toBe(
-          answer.events.length > 1 && answer.cancelReason === "" && answer.header !== undefined,
+          answer.events.length > 1 &&
+            answer.events.every(({ prevKv }) => !prevKv) &&
+            answer.cancelReason === "" &&
+            answer.header !== undefined,
         );
         if (form)
           expect(Uint8Array.of(...form.own, ...form.shared)).toEqual(
