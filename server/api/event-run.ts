@@ -32,11 +32,11 @@ export class EventRun {
     this.#last = events;
   }
 
-  /** Whether this is too much for one response. The first events never are. */
-  get isOverfull(): boolean {
-    const isMuch =
-      this.#revisions > MAX_MERGED_REVISIONS || this.bytes > MAX_MERGED_BYTES || this.eventCount > MAX_EVENTS_AT_ONCE;
-    return isMuch && this.#before !== undefined;
+  /** Whether this is more than a response should have: nothing can be added then. */
+  get isLarge(): boolean {
+    return (
+      this.#revisions > MAX_MERGED_REVISIONS || this.bytes > MAX_MERGED_BYTES || this.eventCount > MAX_EVENTS_AT_ONCE
+    );
   }
 
   /** All of them, oldest first. The list is not kept: a longer run would hold it, and its encoding, without counting either. */

@@ -1,5 +1,8 @@
 import type { Event, KeyValue } from "../proto/gen/kv_pb.js";
 
+/** What the objects of an event take besides. `bytesIn` leaves it out, since watchers share them unless they read history. */
+export const EVENT_OBJECT_BYTES = 300;
+
 /** Lists that are so long may go to many watchers, and are added up once. */
 const REMEMBERED_FROM = 16;
 const knownBytes = new WeakMap<readonly Event[], number>();

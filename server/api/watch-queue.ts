@@ -12,7 +12,8 @@ import {
 } from "../proto/gen/rpc_pb.js";
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "./header.ts";
-import { bytesIn } from "./watch-bytes.ts";
+import { HeldRevisions } from "./held-revisions.ts";
+import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { MAX_MERGED_BYTES, WatchSender, type ResponseForm, type WatchSenderOptions } from "./watch-sender.ts";
 
@@ -88,6 +89,7 @@ export class WatchQueue {
   readonly #tallies: Node["tallies"]["watches"];
   readonly #sender: WatchSender;
   readonly #pace: WatchPace;
+  readonly #held: HeldRevisions;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
   /** What passes over history have brought, and is not queued yet. */
@@ -114,6 +116,7 @@ export class WatchQueue {
     this.#options = options;
     this.#sender = new WatchSender(options);
     this.#pace = new WatchPace(options.node.clock);
+    this.#held = new HeldRevisions(options.call.taker?.memory);
     this.#tallies = options.node.tallies.watches;
   }
 
@@ -200,7 +203,11 @@ export class WatchQueue {
     this.#leftBytes += voice.queuedBytes;
     // Not for each watcher: thousands may be cancelled, with thousands of events.
     if (this.#leftBytes <= MAX_LEFT_BYTES) return;
-    this.#queue.retain((queued) => queued.voice?.isCancelled !== true);
+    this.#queue.retain((queued) => {
+      if (queued.voice?.isCancelled !== true) return true;
+      this.#letGo(queued);
+      return false;
+    });
     this.#leftBytes = 0;
   }
 
@@ -210,6 +217,7 @@ export class WatchQueue {
     this.#pace.wake();
     this.#countEvents(-this.#queuedEvents);
     this.#queue.clear();
+    this.#held.clear();
     this.#run = this.#sent = undefined;
     this.#queuedBytes = 0;
     this.#onRoom();
@@ -221,13 +229,19 @@ export class WatchQueue {
     const run = this.#runOf(undefined, events, revision);
     voice.last = { voice, run, controls: this.#controls };
     this.#enqueue(voice.last, run.bytes, run.eventCount);
+    if (run.isLarge && !this.#isClosed) this.#held.add(events);
+  }
+
+  /** It has left the queue, and is sent or not wanted. */
+  #letGo(queued: Queued): void {
+    if (queued.voice && queued.run.isLarge) this.#held.remove(queued.run.events());
   }
 
   /** Events for a watcher whose last response still waits go out in that, if it does not become too large. */
   #isJoined(last: QueuedEvents | undefined, events: readonly Event[], revision: Revision): boolean {
     if (last?.controls !== this.#controls) return false;
     const run = this.#runOf(last.run, events, revision);
-    if (run.isOverfull) return false;
+    if (run.isLarge) return false;
     this.#count(last.voice, run.bytes - last.run.bytes, events.length);
     last.run = run;
     return true;
@@ -288,9 +302,10 @@ export class WatchQueue {
     this.#countEvents(events);
   }
 
-  /** What is beyond the limit is one revision, which many watchers share. */
+  /** What is beyond the limit is one revision, which `#held` counts. */
   #tellBacklog(): void {
-    this.#sender.setBacklog(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES));
+    const objectBytes = Math.min(this.#queuedEvents * EVENT_OBJECT_BYTES, 2 * MAX_QUEUED_BYTES);
+    this.#sender.setBacklog(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES) + objectBytes);
   }
 
   #countEvents(more: number): void {
@@ -310,6 +325,7 @@ export class WatchQueue {
       const bytes = head.voice ? head.run.bytes : CONTROL_BYTES;
       if (voice?.isCancelled === true) {
         this.#leftBytes -= bytes;
+        this.#letGo(head);
         continue;
       }
       const response = head.voice ? this.#takeResponse(head) : head.response;
@@ -321,6 +337,7 @@ export class WatchQueue {
       if (sending) await sending;
       onSent?.();
       if (this.#isClosed) return;
+      this.#letGo(head);
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#tellBacklog();
       if (this.#hasRoom()) this.#onRoom();

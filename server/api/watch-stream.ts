@@ -20,6 +20,8 @@ const NO_WATCH = -1n;
 const PROGRESS_JITTER = 0.1;
 /** What a watcher takes besides its keys, roughly. */
 const WATCHER_BYTES = 1024;
+/** And its id alone. */
+const ID_BYTES = 128;
 
 /** The watchers of one stream: what they watch, and when they tell of their progress. */
 export class WatchStream {
@@ -40,6 +42,7 @@ export class WatchStream {
     onCompacted: (watch) => {
       this.#forget(watch);
       this.#compacted.set(watch.voice.id, true);
+      this.#memory?.keep(ID_BYTES);
     },
   };
   #isClosed = false;
@@ -116,7 +119,8 @@ export class WatchStream {
       watch.handle?.remove();
       this.#forget(watch);
       this.#queue.silence(watch.voice);
-    } else if (!this.#compacted.delete(id)) return;
+    } else if (this.#compacted.delete(id)) this.#memory?.keep(-ID_BYTES);
+    else return;
     this.#queue.push({ watchId: id, canceled: true });
   }
 

@@ -6,6 +6,8 @@ export interface CallMemory {
   keep(bytes: number): void;
   /** Counts a part of an answer that cannot wait for room, until the transport has the answer. */
   owe(bytes: number): void;
+  /** Sets how much a stream holds for later answers that cannot wait for room. It counts for half of the limit at most, so that one alone is not cut. */
+  hold(bytes: number): void;
   /** Whether an answer of this size may be made now. */
   hasRoom(bytes: number): boolean;
   /** Gives back what was reserved, and waits for its turn to reserve this much. Also resolves when the call is over. */

@@ -27,6 +27,7 @@ export class CallAccount implements CallMemory {
   readonly #connection: ConnectionAccount;
   #keptBytes = 0;
   #owedBytes = 0;
+  #heldBytes = 0;
   #reservedBytes = 0;
   #waiter: RoomWaiter | undefined;
   #isClosed = false;
@@ -52,6 +53,12 @@ export class CallAccount implements CallMemory {
     const counted = Math.min(bytes, this.#memory.maxCountedBytes - this.#owedBytes);
     this.#owedBytes += counted;
     this.keep(counted);
+  }
+
+  hold(bytes: number): void {
+    const more = Math.min(bytes, this.#memory.limits.maxBytes / 2) - this.#heldBytes;
+    this.#heldBytes += more;
+    this.keep(more);
   }
 
   hasRoom(bytes: number): boolean {

@@ -27,7 +27,13 @@ const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 /** A stream with watchers of one key, whose client reads only once it is let. */
 function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
   const sinks: WatchSink[] = [];
-  const state = { isSynced: true, asked: 0, removed: 0 };
+  const state = { isSynced: true, asked: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
+  const memory = {
+    keep: (more: number) => void (state.keptBytes += more),
+    hold: (all: number) => void (state.heldBytes = all),
+    hasRoom: () => true,
+    reserve: () => undefined,
+  };
   const tallies = new NodeTallies();
   const node = {
     clock: new ManualClock(),
@@ -59,6 +65,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const sent: WatchResponse[] = [];
   const reading = Promise.withResolvers<void>();
   const call = {
+    taker: { memory },
     onCancelled: () => undefined,
     send: (response: WatchResponse) => sent.push(response) > watchers,
     drained: () => reading.promise,
@@ -78,6 +85,26 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     read: reading.resolve,
   };
 }
+
+test.each(["read", "cancelled", "closed"])("a large revision counts in full until it is %s", async (end) => {
+  const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
+  const events = Array.from({ length: 30_000 }, () => EVENT);
+  for (const sink of sinks) sink.deliver(events, 2, 2);
+  await new Promise(setImmediate);
+  expect(state.heldBytes).toBeGreaterThan(10_000_000);
+  if (end === "cancelled") for (const id of [0n, 1n]) stream.cancel(id);
+  else if (end === "closed") stream.close();
+  else read();
+  await expect.poll(() => state.heldBytes).toBe(0);
+});
+
+test("the id of a watcher that a compaction has ended counts until it is cancelled", () => {
+  const { stream, sinks, state } = watchedStream({ watchers: 1 });
+  sinks[0]?.onCompacted(2);
+  expect(state.keptBytes).toBeGreaterThan(0);
+  stream.cancel(0n);
+  expect(state.keptBytes).toBe(0);
+});
 
 test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
   const { stream, sinks, sent, tallies, sending, read } = watchedStream();
