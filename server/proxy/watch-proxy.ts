@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import type { KeyValue } from "../proto/gen/kv_pb.js";
 import {
   RangeRequestSchema,
   ResponseHeaderSchema,
@@ -24,6 +25,8 @@ import { WatchReceiver } from "./watch-receiver.ts";
 
 /** Responses that may wait for a client that does not read; it is sent away then and comes back where it was. */
 const MAX_QUEUED_RESPONSES = 8192;
+/** The same for the keys and values in them. */
+const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** The id in answers that belong to no watcher. */
 const NO_WATCH = -1n;
 
@@ -62,7 +65,10 @@ class ProxyWatchStream {
   readonly #call: Call;
   #receivers = new IdMap<WatchReceiver>();
   readonly #settle: PromiseWithResolvers<void>;
-  readonly #queue = new Fifo<WatchResponse>();
+  readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
+  #queuedBytes = 0;
+  /** Many watchers of a stream may get the same record, which counts once. */
+  readonly #counted = new WeakSet<KeyValue>();
   #isSending = false;
   #isClosed = false;
   #nextId = 0n;
@@ -174,8 +180,11 @@ class ProxyWatchStream {
   #push(fields: Parameters<typeof create<typeof WatchResponseSchema>>[1] & { events?: WatchResponse["events"] }): void {
     if (this.#isClosed) return;
     const response = create(WatchResponseSchema, fields);
-    this.#queue.push(response);
-    if (this.#queue.length > MAX_QUEUED_RESPONSES) {
+    const isFull = this.#queue.length >= MAX_QUEUED_RESPONSES || this.#queuedBytes > MAX_QUEUED_BYTES;
+    const bytes = this.#newBytesIn(response);
+    this.#queue.push({ response, bytes });
+    this.#queuedBytes += bytes;
+    if (isFull) {
       this.#parts.logger.error("a watch stream is ended: its client does not read its responses", {
         queued: this.#queue.length,
       });
@@ -185,10 +194,21 @@ class ProxyWatchStream {
     if (!this.#isSending) void this.#send().catch((error: unknown) => this.#settle.reject(error));
   }
 
+  #newBytesIn({ events }: WatchResponse): number {
+    let bytes = 0;
+    for (const record of events.flatMap(({ kv, prevKv }) => [kv, prevKv])) {
+      if (!record || this.#counted.has(record)) continue;
+      this.#counted.add(record);
+      bytes += record.key.length + record.value.length;
+    }
+    return bytes;
+  }
+
   async #send(): Promise<void> {
     this.#isSending = true;
     for (let next = this.#queue.take(); next !== undefined; next = this.#queue.take()) {
-      if (!this.#call.send(next)) await this.#call.drained();
+      this.#queuedBytes -= next.bytes;
+      if (!this.#call.send(next.response)) await this.#call.drained();
     }
     this.#isSending = false;
   }

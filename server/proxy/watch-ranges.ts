@@ -22,6 +22,8 @@ export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: Wat
 
 interface Place {
   readonly range: string;
+  readonly keys: KeyInterval;
+  readonly token: string | undefined;
   broadcast: WatchBroadcast;
 }
 
@@ -54,7 +56,7 @@ export class WatchRanges {
     this.#broadcasts.set(range, broadcasts);
     for (const broadcast of broadcasts) {
       if (!broadcast.admit(receiver, createdOf)) continue;
-      this.#places.set(receiver, { range, broadcast });
+      this.#places.set(receiver, { range, keys, token, broadcast });
       return;
     }
     const fresh = new WatchBroadcast(receiver, (broadcast) =>
@@ -68,7 +70,7 @@ export class WatchRanges {
       }),
     );
     broadcasts.add(fresh);
-    this.#places.set(receiver, { range, broadcast: fresh });
+    this.#places.set(receiver, { range, keys, token, broadcast: fresh });
   }
 
   /** A watcher leaves; whoever is not here is passed over. */
@@ -82,16 +84,27 @@ export class WatchRanges {
 
   #deliver(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     this.#sharedEvents += Math.max(0, broadcast.receivers.size - 1);
-    if (response.canceled) {
-      // The cluster has ended it: nobody is in it any more when they hear of it.
-      const receivers = [...broadcast.receivers];
-      for (const receiver of receivers) this.#places.delete(receiver);
-      this.#end(range, broadcast);
-      broadcast.deliver(response);
-      return;
-    }
+    if (response.canceled) return this.#cancel(range, broadcast, response);
     broadcast.deliver(response);
     this.#join(range, broadcast);
+  }
+
+  /** The cluster has ended a watch. Where that began at a compacted revision, those who had joined it for later ones go on elsewhere. */
+  #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
+    const { compactRevision } = response;
+    const spared = new Map<WatchReceiver, Place>();
+    for (const receiver of broadcast.receivers) {
+      const { nextRevision } = receiver;
+      if (compactRevision > 0n && nextRevision >= compactRevision && nextRevision > broadcast.nextRevision) {
+        spared.set(receiver, must(this.#places.get(receiver)));
+        broadcast.receivers.delete(receiver);
+      }
+      // Nobody is in it any more when they hear of it.
+      this.#places.delete(receiver);
+    }
+    this.#end(range, broadcast);
+    for (const [receiver, { keys, token }] of spared) this.add(keys, receiver, token);
+    broadcast.deliver(response);
   }
 
   /** Moves the watchers of a broadcast to another one that is not ahead of it, and ends it. */

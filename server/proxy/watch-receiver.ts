@@ -25,6 +25,7 @@ export class WatchReceiver {
   readonly #tell: (news: WatchNews) => void;
   #nextRevision: bigint;
   #lastHeader: ResponseHeader | undefined;
+  #isCreated = false;
 
   constructor(wishes: WatchWishes, tell: (news: WatchNews) => void) {
     this.#wishes = wishes;
@@ -43,6 +44,9 @@ export class WatchReceiver {
   }
 
   receive(response: WatchResponse): void {
+    // It may have moved to a new watch of the cluster.
+    if (response.created && !response.canceled && this.#isCreated) return;
+    this.#isCreated ||= response.created;
     const fresh = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
     if (isProgress(response) && !this.#wishes.wantsProgress) return;

@@ -63,6 +63,24 @@ const put = (...revisions: bigint[]) => ({
   events: revisions.map((modRevision) => ({ kv: { modRevision }, prevKv: { modRevision: 1n } })),
 });
 
+test("a watcher that has joined one at a compacted revision goes on without it", () => {
+  const { ranges, watches } = cluster();
+  const [old, recent] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
+  ranges.add(KEYS, old.receiver, "old");
+  ranges.add(KEYS, recent.receiver, "recent");
+  watches[0]!.say(created(10n));
+  watches[0]!.say({ canceled: true, compactRevision: 5n });
+  expect(old.news.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
+  expect(watches[1]).toMatchObject({ token: "recent", sink: { nextRevision: 5n } });
+  watches[1]!.say(created(10n));
+  watches[1]!.say(put(5n));
+  expect(recent.news.map((news) => [news.created, news.canceled])).toEqual([
+    [true, false],
+    [false, false],
+  ]);
+  expect(recent.revisions()).toEqual([5n]);
+});
+
 test("two watchers that begin together share one watch of the cluster, and both hear that it was created", () => {
   const { ranges, watches } = cluster();
   const [one, two] = [watcher(), watcher()];
