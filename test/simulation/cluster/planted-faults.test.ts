@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { MEMBER_ITSELF } from "../../../server/replica/proposals.ts";
 import { ClusterSimulation } from "./cluster-simulation.ts";
@@ -70,15 +71,17 @@ const remembersMembers = (node: Node): Node => {
   return node;
 };
 
-/** Keeps a write whose caller has been told that it failed, and begins it when it can. */
-const keepsTrying = (node: Node): Node =>
-  spoiled(node, {
-    propose: (command, caller) => {
-      const outcome = node.propose(command, caller);
-      outcome.catch(() => node.propose(command, caller).catch(() => undefined));
-      return outcome;
+/** Now and then tells a caller that its write has failed, and begins it seconds later. */
+const keepsTrying = (node: Node): Node => {
+  let writes = 0;
+  return spoiled(node, {
+    propose: (command, caller, asker) => {
+      if (++writes % 20 !== 0) return node.propose(command, caller, asker);
+      node.clock.after(4000, () => void node.propose(command, caller).catch(() => undefined));
+      return Promise.reject(new DomainError("timeout"));
     },
   });
+};
 
 /** Takes itself for the leader that it was before it stood still. */
 const trustsItsClock = (node: Node): Node => {
