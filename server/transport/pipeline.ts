@@ -1,7 +1,7 @@
 import { Fifo } from "../base/fifo.ts";
 import { hexId, type NodeId } from "../base/ids.ts";
 import { encodeMessage } from "../proto/raft-codec.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import type { Message } from "../proto/raft-message.ts";
 import { headerOf, raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import type { PeerAnswer, PeerClient } from "./peer-client.ts";
 import type { PeerData } from "./peer-data.ts";
@@ -93,8 +93,8 @@ export class Pipeline {
         path: "/raft",
         body,
         timeoutMs: POST_TIMEOUT_MS,
-        // Raft takes no harm from any other message that comes twice.
-        isOnce: message.type === MessageType.Prop,
+        // A proposal would be applied twice, and etcd 3.6 may serve a stale read after a ReadIndex that comes twice.
+        isOnce: true,
         headers: { "Content-Type": "application/protobuf", ...raftHeaders(identity), ...data.headersFor(peerId) },
       });
       if (isRemoval(answer, message, identity)) onRemoved();

@@ -23,38 +23,38 @@ test.each<[string, boolean, { readonly status?: number; readonly cluster?: strin
   expect(isRemoval(answer, message, identity)).toBe(expected);
 });
 
-test.each([
-  ["a proposal is lost", MessageType.Prop, 1],
-  ["a heartbeat is sent again", MessageType.Heartbeat, 2],
-])("where a kept connection breaks after the peer has taken it, %s", async (_, type, times) => {
-  let posts = 0;
-  const peer = createServer((request, response) => {
-    if (++posts === 2) request.socket.resetAndDestroy();
-    else response.writeHead(204).end();
-  });
-  await once(peer.listen(0, "127.0.0.1"), "listening");
-  const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: 5000 });
-  onTestFinished(() => {
-    client.close();
-    peer.close();
-  });
-  const url = `http://127.0.0.1:${String((peer.address() as AddressInfo).port)}`;
-  let onOver: (() => void) | undefined;
-  const pipeline = new Pipeline({
-    identity,
-    client,
-    data: { headersFor: () => ({}) },
-    urls: { pick: () => url, unreachable: () => {} },
-    status: { up: () => {}, down: () => {} },
-    mayPost: () => true,
-    onSent: () => setImmediate(() => onOver?.()),
-    onLost: () => onOver?.(),
-  } as unknown as PipelineOptions);
-  for (const each of [MessageType.Heartbeat, type]) {
-    await new Promise<void>((resolve) => {
-      onOver = resolve;
-      pipeline.push(makeMessage({ type: each, from: SELF, to: OTHER }));
+test.each(["Prop", "ReadIndex"] as const)(
+  "a %s is not posted again when a kept connection breaks after the peer has taken it",
+  async (name) => {
+    let posts = 0;
+    const peer = createServer((request, response) => {
+      if (++posts === 2) request.socket.resetAndDestroy();
+      else response.writeHead(204).end();
     });
-  }
-  expect(posts - 1).toBe(times);
-});
+    await once(peer.listen(0, "127.0.0.1"), "listening");
+    const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: 5000 });
+    onTestFinished(() => {
+      client.close();
+      peer.close();
+    });
+    const url = `http://127.0.0.1:${String((peer.address() as AddressInfo).port)}`;
+    let onOver: (() => void) | undefined;
+    const pipeline = new Pipeline({
+      identity,
+      client,
+      data: { headersFor: () => ({}) },
+      urls: { pick: () => url, unreachable: () => {} },
+      status: { up: () => {}, down: () => {} },
+      mayPost: () => true,
+      onSent: () => setImmediate(() => onOver?.()),
+      onLost: () => onOver?.(),
+    } as unknown as PipelineOptions);
+    for (const each of [MessageType.Heartbeat, MessageType[name]]) {
+      await new Promise<void>((resolve) => {
+        onOver = resolve;
+        pipeline.push(makeMessage({ type: each, from: SELF, to: OTHER }));
+      });
+    }
+    expect(posts).toBe(2);
+  },
+);
