@@ -14,6 +14,8 @@ import type { Span, Tracer } from "../ports/tracer.ts";
 
 /** A collector that does not answer holds up a shutdown for so long. */
 const EXPORT_TIMEOUT_MS = 3000;
+/** Longer headers are passed over (W3C Trace Context 3.3.1.5): each span would keep them until it is sent. */
+const MAX_HEADER_LENGTH = 512;
 
 export interface OtlpTracerOptions {
   /** Of the collector, as `host:port`. */
@@ -52,10 +54,17 @@ export function otlpTracer(
   });
   return {
     beginCall(name, metadata) {
-      const parent = propagator.extract(ROOT_CONTEXT, undefined, { get: (_, key) => metadata(key), keys: () => [] });
+      const parent = propagator.extract(ROOT_CONTEXT, undefined, {
+        get: (_, key) => ifShort(metadata(key)),
+        keys: () => [],
+      });
       const span = tracer.startSpan(name, { kind: SpanKind.SERVER }, parent);
       return span.isRecording() ? spanOf(span) : undefined;
     },
     close: () => provider.shutdown().catch(onError),
   };
+}
+
+function ifShort(header: string | undefined): string | undefined {
+  return header !== undefined && header.length <= MAX_HEADER_LENGTH ? header : undefined;
 }

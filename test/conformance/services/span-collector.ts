@@ -8,6 +8,7 @@ export interface CollectedSpan {
   readonly traceId: string;
   readonly id: string;
   readonly parentId: string;
+  readonly traceState: string;
   /** 1: internal, 2: server. */
   readonly kind: number;
   readonly hasFailed: boolean;
@@ -51,6 +52,7 @@ function spansOf(ofResource: Fields): CollectedSpan[] {
     traceId: span.text(1, "hex"),
     id: span.text(2, "hex"),
     parentId: span.text(4, "hex"),
+    traceState: span.text(3),
     kind: Number(span.number(6)),
     hasFailed: span.messages(15)[0]?.number(3) === ERROR,
     attributes: Object.fromEntries([...resource, ...span.messages(9)].map(attributeOf)),

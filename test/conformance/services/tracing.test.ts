@@ -110,6 +110,14 @@ test("calls outside a trace are sampled by the rate, long keys are cut, and larg
   );
 });
 
+test("a trace's state goes on with its spans, unless it is too long", async () => {
+  const spans = await spansOf("kvorum", 0, async ({ cluster }) => {
+    for (const tracestate of ["a=1", `a=1${",b=2".repeat(200)}`])
+      await cluster.memberList({}, { metadata: { ...SAMPLED.metadata, tracestate } });
+  });
+  expect(spans.map(({ traceState }) => traceState)).toEqual(["a=1", ""]);
+});
+
 test("a member serves and stops without its collector, and says that spans are lost", async () => {
   const [port] = await freePorts(1);
   const flags = [`--distributed-tracing-address=127.0.0.1:${String(port)}`];
