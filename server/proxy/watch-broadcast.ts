@@ -11,13 +11,16 @@ export interface WatchSource {
 /** One watch of the cluster and those who share it. It knows how far it has come, which decides who may join. */
 export class WatchBroadcast {
   readonly receivers = new Set<WatchReceiver>();
+  /** In whose name the cluster is asked. */
+  readonly token: string | undefined;
   readonly #source: WatchSource;
   #nextRevision: bigint;
   #responses = 0;
   #lastHeader: ResponseHeader | undefined;
 
-  constructor(first: WatchReceiver, open: (broadcast: WatchBroadcast) => WatchSource) {
+  constructor(first: WatchReceiver, token: string | undefined, open: (broadcast: WatchBroadcast) => WatchSource) {
     this.#nextRevision = first.nextRevision;
+    this.token = token;
     this.receivers.add(first);
     this.#source = open(this);
   }
@@ -52,9 +55,9 @@ export class WatchBroadcast {
     return true;
   }
 
-  /** Takes over those of a broadcast that is at least as far: what they have seen already, they pass over. */
+  /** Takes over those of a broadcast that is just as far. Behind one that still reads history they would wait, and be overtaken by a compaction. */
   absorb(other: WatchBroadcast): boolean {
-    if (!this.hasBegun || other.nextRevision < this.#nextRevision) return false;
+    if (!this.hasBegun || other.nextRevision !== this.#nextRevision) return false;
     for (const receiver of other.receivers) this.receivers.add(receiver);
     other.receivers.clear();
     return true;

@@ -1,5 +1,4 @@
 import { create } from "@bufbuild/protobuf";
-import type { KeyValue } from "../proto/gen/kv_pb.js";
 import {
   RangeRequestSchema,
   ResponseHeaderSchema,
@@ -25,7 +24,7 @@ import { WatchReceiver } from "./watch-receiver.ts";
 
 /** Responses that may wait for a client that does not read; it is sent away then and comes back where it was. */
 const MAX_QUEUED_RESPONSES = 8192;
-/** The same for the keys and values in them. */
+/** The same for the messages of the cluster that their events are views on. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** The id in answers that belong to no watcher. */
 const NO_WATCH = -1n;
@@ -67,8 +66,8 @@ class ProxyWatchStream {
   readonly #settle: PromiseWithResolvers<void>;
   readonly #queue = new Fifo<{ readonly response: WatchResponse; readonly bytes: number }>();
   #queuedBytes = 0;
-  /** Many watchers of a stream may get the same record, which counts once. */
-  readonly #counted = new WeakSet<KeyValue>();
+  /** Many watchers of a stream may get a part of the same message, which counts once. */
+  readonly #counted = new WeakSet<ArrayBufferLike>();
   #isSending = false;
   #isClosed = false;
   #nextId = 0n;
@@ -196,10 +195,11 @@ class ProxyWatchStream {
 
   #newBytesIn({ events }: WatchResponse): number {
     let bytes = 0;
-    for (const record of events.flatMap(({ kv, prevKv }) => [kv, prevKv])) {
-      if (!record || this.#counted.has(record)) continue;
-      this.#counted.add(record);
-      bytes += record.key.length + record.value.length;
+    for (const { kv } of events) {
+      const buffer = kv?.key.buffer;
+      if (!buffer || this.#counted.has(buffer)) continue;
+      this.#counted.add(buffer);
+      bytes += buffer.byteLength;
     }
     return bytes;
   }

@@ -59,7 +59,7 @@ export class WatchRanges {
       this.#places.set(receiver, { range, keys, token, broadcast });
       return;
     }
-    const fresh = new WatchBroadcast(receiver, (broadcast) =>
+    const fresh = new WatchBroadcast(receiver, token, (broadcast) =>
       this.#open(keys, token, {
         get nextRevision() {
           return broadcast.nextRevision;
@@ -89,14 +89,15 @@ export class WatchRanges {
     this.#join(range, broadcast);
   }
 
-  /** The cluster has ended a watch. Where that began at a compacted revision, those who had joined it for later ones go on elsewhere. */
+  /** The cluster has ended a watch. Those go on elsewhere who are not meant: they are beyond the compaction, or have another token. */
   #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     const { compactRevision } = response;
     const spared = new Map<WatchReceiver, Place>();
     for (const receiver of broadcast.receivers) {
-      const { nextRevision } = receiver;
-      if (compactRevision > 0n && nextRevision >= compactRevision && nextRevision > broadcast.nextRevision) {
-        spared.set(receiver, must(this.#places.get(receiver)));
+      const place = must(this.#places.get(receiver));
+      const isBeyond = receiver.nextRevision >= compactRevision && receiver.nextRevision > broadcast.nextRevision;
+      if (compactRevision > 0n ? isBeyond : place.token !== broadcast.token) {
+        spared.set(receiver, place);
         broadcast.receivers.delete(receiver);
       }
       // Nobody is in it any more when they hear of it.
@@ -107,7 +108,7 @@ export class WatchRanges {
     broadcast.deliver(response);
   }
 
-  /** Moves the watchers of a broadcast to another one that is not ahead of it, and ends it. */
+  /** Moves the watchers of a broadcast to another one that is just as far, and ends it. */
   #join(range: string, broadcast: WatchBroadcast): void {
     const { size } = broadcast.receivers;
     if (size === 0 || size >= MAX_MOVED_RECEIVERS) return;

@@ -81,6 +81,17 @@ test("a watcher that has joined one at a compacted revision goes on without it",
   expect(recent.revisions()).toEqual([5n]);
 });
 
+test("a watcher goes on in its own name when the token of the one whom it has joined is refused", () => {
+  const { ranges, watches } = cluster();
+  const [first, second] = [watcher(), watcher()];
+  ranges.add(KEYS, first.receiver, "expired");
+  ranges.add(KEYS, second.receiver, "good");
+  watches[0]!.say(created(10n));
+  watches[0]!.say({ created: true, canceled: true, cancelReason: "invalid auth token" });
+  expect([first, second].map(({ news }) => news.at(-1)?.canceled)).toEqual([true, false]);
+  expect(watches[1]).toMatchObject({ token: "good", sink: { nextRevision: 11n } });
+});
+
 test("two watchers that begin together share one watch of the cluster, and both hear that it was created", () => {
   const { ranges, watches } = cluster();
   const [one, two] = [watcher(), watcher()];
@@ -134,8 +145,9 @@ test("who reads history is not joined to the others before its events are", () =
   // The header is that of the store, far ahead of the events.
   watches[1]!.say({ ...put(2n, 3n), header: { revision: 10n } });
   watches[0]!.say(put(11n));
-  expect(watches.map(({ isOpen }) => isOpen)).toEqual([false, true]);
+  expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, true]);
   watches[1]!.say(put(4n, 11n));
+  expect(watches.map(({ isOpen }) => isOpen)).toEqual([true, false]);
   expect(old.revisions()).toEqual([2n, 3n, 4n, 11n]);
   expect(now.revisions()).toEqual([11n]);
 });
