@@ -1,18 +1,19 @@
 import type { CallMemory } from "../base/call-memory.ts";
+import { copyBehind } from "../mvcc/history-events.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 
-/** The streams that hold a list of events. The first of them answers for it. */
-const holders = new WeakMap<readonly Event[], Set<HeldRevisions>>();
+/** The streams that hold the events of a revision. The first of them answers for these. */
+const holders = new WeakMap<object, Set<HeldRevisions>>();
 
 /**
  * Counts the large revisions that wait in one stream's queue, which its own limit does not bound. Streams that have read a revision in
- * the same pass over history share it, and it counts once; each other pass makes a copy.
+ * the same pass over history share its events, which count once; each other pass makes a copy.
  */
 export class HeldRevisions {
   readonly #memory: CallMemory | undefined;
-  /** For how many watchers each one waits. */
-  readonly #counts = new Map<readonly Event[], number>();
+  /** What each copy takes, and for how many watchers it waits. */
+  readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
   #bytes = 0;
 
   constructor(memory: CallMemory | undefined) {
@@ -20,42 +21,44 @@ export class HeldRevisions {
   }
 
   add(events: readonly Event[]): void {
-    const count = this.#counts.get(events) ?? 0;
-    this.#counts.set(events, count + 1);
-    if (count > 0) return;
-    const all = holders.get(events) ?? new Set();
-    holders.set(events, all.add(this));
-    if (all.size === 1) this.#answerFor(weightOf(events));
+    const behind = copyBehind(events);
+    const copy = behind ?? events;
+    const known = this.#copies.get(copy);
+    if (known) {
+      known.watchers++;
+      return;
+    }
+    const bytes = (behind?.bytes ?? bytesIn(events)) + (behind?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
+    this.#copies.set(copy, { bytes, watchers: 1 });
+    const all = holders.get(copy) ?? new Set();
+    holders.set(copy, all.add(this));
+    if (all.size === 1) this.#answerFor(bytes);
   }
 
   /** Those that were not added are passed over. */
   remove(events: readonly Event[]): void {
-    const count = this.#counts.get(events);
-    if (count === 1) this.#letGo(events);
-    else if (count !== undefined) this.#counts.set(events, count - 1);
+    const copy = copyBehind(events) ?? events;
+    const known = this.#copies.get(copy);
+    if (known && --known.watchers === 0) this.#letGo(copy, known.bytes);
   }
 
   clear(): void {
-    for (const events of this.#counts.keys()) this.#letGo(events);
+    for (const [copy, { bytes }] of this.#copies) this.#letGo(copy, bytes);
   }
 
-  #letGo(events: readonly Event[]): void {
-    this.#counts.delete(events);
-    const all = holders.get(events);
+  #letGo(copy: object, bytes: number): void {
+    this.#copies.delete(copy);
+    const all = holders.get(copy);
     const wasFirst = all?.values().next().value === this;
     all?.delete(this);
     if (!wasFirst) return;
-    this.#answerFor(-weightOf(events));
+    this.#answerFor(-bytes);
     const next = all?.values().next().value;
-    if (next) next.#answerFor(weightOf(events));
+    if (next) next.#answerFor(bytes);
   }
 
   #answerFor(more: number): void {
     this.#bytes += more;
     this.#memory?.hold(this.#bytes);
   }
-}
-
-function weightOf(events: readonly Event[]): number {
-  return bytesIn(events) + events.length * EVENT_OBJECT_BYTES;
 }

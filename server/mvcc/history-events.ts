@@ -15,6 +15,23 @@ import { passesFilter, type WatchTarget } from "./watch-target.ts";
 /** Looks at whether an event is for somebody, between two pauses. */
 const LOOKS_PER_SLICE = 20_000;
 
+/** Places in all lists of one revision: hundreds of overlapping ranges may each have all of its events. */
+const MAX_LISTED = 2_000_000;
+
+/** The events that one pass has made of a revision, which all its lists share. */
+export interface RevisionCopy {
+  eventCount: number;
+  /** Of their records. */
+  bytes: number;
+}
+
+const copies = new WeakMap<readonly Event[], RevisionCopy>();
+
+/** What a list's events are a part of, if they were read from history for several lists. */
+export function copyBehind(events: readonly Event[]): RevisionCopy | undefined {
+  return copies.get(events);
+}
+
 /** Somebody who reads history. */
 export type HistoryReader = Omit<WatchTarget, "minRevision">;
 
@@ -28,18 +45,24 @@ interface Share<Reader> {
 
 /** Makes whole revisions of the rows of bucket `key`, whatever pieces these come in, and hands them to many readers. */
 export class HistoryEvents<Reader extends HistoryReader> {
-  readonly #shares: readonly Share<Reader>[];
+  #shares: readonly Share<Reader>[];
   readonly #deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void;
+  readonly #leaveOut: (reader: Reader) => void;
   /** Those for whom the present revision has events. */
   readonly #concerned = new Set<Share<Reader>>();
   #revision: Revision = 0;
+  #copy: RevisionCopy = { eventCount: 0, bytes: 0 };
+  #listed = 0;
 
+  /** `leaveOut`: a revision is too large for all lists at once. That reader gets nothing from there on, and has to come again. */
   constructor(
     readers: readonly Reader[],
     deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void,
+    leaveOut: (reader: Reader) => void,
   ) {
     this.#shares = sharesOf(readers);
     this.#deliver = deliver;
+    this.#leaveOut = leaveOut;
   }
 
   /** The next rows, in order. */
@@ -62,9 +85,12 @@ export class HistoryEvents<Reader extends HistoryReader> {
     for (const share of this.#concerned) {
       const { events, readers } = share;
       share.events = [];
+      if (this.#concerned.size > 1) copies.set(events, this.#copy);
       for (const reader of readers) this.#deliver(reader, events, this.#revision);
     }
     this.#concerned.clear();
+    this.#copy = { eventCount: 0, bytes: 0 };
+    this.#listed = 0;
   }
 
   #offer(record: Uint8Array, deletedAt: Revision | undefined): void {
@@ -72,10 +98,25 @@ export class HistoryEvents<Reader extends HistoryReader> {
     const event: Event =
       deletedAt === undefined ? { $typeName: "mvccpb.Event", type: EventType.PUT, kv } : deleteEvent(kv.key, deletedAt);
     const name = byteString(kv.key);
+    const before = this.#listed;
     for (const share of this.#shares) {
       if (!isWithin(share.range, name) || !passesFilter(share.target, event)) continue;
       share.events.push(event);
       this.#concerned.add(share);
+      this.#listed++;
+    }
+    if (this.#listed === before) return;
+    this.#copy.eventCount++;
+    this.#copy.bytes += record.length;
+    if (this.#listed > MAX_LISTED && this.#concerned.size > 1) this.#halve();
+  }
+
+  #halve(): void {
+    for (const share of [...this.#concerned].slice(this.#concerned.size >> 1)) {
+      this.#concerned.delete(share);
+      this.#shares = this.#shares.filter((other) => other !== share);
+      this.#listed -= share.events.length;
+      for (const reader of share.readers) this.#leaveOut(reader);
     }
   }
 }

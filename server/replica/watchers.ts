@@ -326,11 +326,12 @@ export class Watchers {
 
   /** History for those who read it, each from its own place on. Who refuses is taken out of the set. */
   #eventsFor(reading: Set<Watcher>): HistoryEvents<Watcher> {
-    return new HistoryEvents([...reading], (watcher, events, revision) => {
+    const deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
       if (!reading.has(watcher) || watcher.state !== "behind" || revision < watcher.minRevision) return;
       watcher.minRevision = revision + 1;
       if (!watcher.sink.deliver(events, revision, this.currentRevision)) reading.delete(watcher);
-    });
+    };
+    return new HistoryEvents([...reading], deliver, (watcher) => reading.delete(watcher));
   }
 
   #nextBatch(distance: Distance): Watcher[] {

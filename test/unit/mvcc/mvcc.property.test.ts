@@ -192,9 +192,13 @@ test("history read from rows and events as they happen tell the same story", () 
       }
       expect(live).toEqual(model.events(0));
       const read: string[] = [];
-      const history = new HistoryEvents([watcher], (_reader, events, revision) => {
-        if (revision >= from) read.push(...events.map(describe));
-      });
+      const history = new HistoryEvents(
+        [watcher],
+        (_reader, events, revision) => {
+          if (revision >= from) read.push(...events.map(describe));
+        },
+        () => expect.unreachable(),
+      );
       const { from: first, to } = bucketRange("key");
       const keyRows = machine.rows().filter(([storeKey]) => storeKey[0] === first[0] && storeKey[0]! < to![0]!);
       atOnce(history.take(keyRows));
