@@ -109,11 +109,13 @@ function asker(client: PeerClient, clock: Clock) {
     read: (answer: PeerAnswer) => T,
   ): Promise<T> => {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
+    // A second renewal renews again, and a second promotion is refused.
+    const call = { method, path, headers, body, isIdempotent: true };
     let failure = new PeerCallError(`${method} ${path}: the peer has no URL`);
     for (const [i, url] of urls.entries()) {
       const shareMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
       try {
-        const answer = await callInLane({ method, url, path, headers, body, timeoutMs: Math.ceil(shareMs) });
+        const answer = await callInLane({ ...call, url, timeoutMs: Math.ceil(shareMs) });
         if (answer.status === 200) return readOrName(answer, read, `${method} ${url}${path}`);
         const fault = faultOf?.(answer);
         if (fault) throw fault;

@@ -40,8 +40,8 @@ export interface PeerRequest {
 export interface PeerCall extends PeerRequest {
   readonly body?: Uint8Array | string | undefined;
   readonly timeoutMs: number;
-  /** It must not arrive twice, so it is not tried again: a connection may break after the peer has taken it. */
-  readonly isOnce?: boolean;
+  /** It does no harm if it arrives twice, so it may be tried again: a connection can break after the peer has taken it. */
+  readonly isIdempotent?: boolean;
 }
 
 export interface PeerAnswer {
@@ -82,8 +82,8 @@ export class PeerClient {
         return await this.#complete(request, call, deadlineMs - this.#options.clock.monotonicMs());
       } catch (error) {
         // The peer closed the kept connection just when we used it again.
-        if (!call.isOnce && request.reusedSocket && isReset(error)) continue;
-        if (!call.isOnce && attempt.hasOtherWay && !isSecondWay) {
+        if (call.isIdempotent && request.reusedSocket && isReset(error)) continue;
+        if (call.isIdempotent && attempt.hasOtherWay && !isSecondWay) {
           isSecondWay = true;
           continue;
         }

@@ -30,7 +30,10 @@ export interface PipelineOptions {
   readonly onRemoved: () => void;
 }
 
-/** Sends single messages by POST /raft while there is no stream; they may overtake each other. */
+/**
+ * Sends single messages by POST /raft while there is no stream; they may overtake each other. None is sent twice: a proposal would be
+ * applied twice, and etcd 3.6 may serve a stale read after a ReadIndex that comes twice.
+ */
 export class Pipeline {
   readonly #options: PipelineOptions;
   readonly #waiting = new Fifo<{ readonly message: Message; readonly bytes: number }>();
@@ -93,8 +96,6 @@ export class Pipeline {
         path: "/raft",
         body,
         timeoutMs: POST_TIMEOUT_MS,
-        // A proposal would be applied twice, and etcd 3.6 may serve a stale read after a ReadIndex that comes twice.
-        isOnce: true,
         headers: { "Content-Type": "application/protobuf", ...raftHeaders(identity), ...data.headersFor(peerId) },
       });
       if (isRemoval(answer, message, identity)) onRemoved();

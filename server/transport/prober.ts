@@ -44,7 +44,7 @@ export class Prober {
     const startMs = clock.monotonicMs();
     try {
       const request = { method: "GET", url: urls.pick(), path: "/raft/probing", headers: {} } as const;
-      const { status, body } = await client.call({ ...request, timeoutMs: PROBE_MS });
+      const { status, body } = await client.call({ ...request, timeoutMs: PROBE_MS, isIdempotent: true });
       const theirMs = status === 200 ? probedTimeMs(body.toString("utf8")) : undefined;
       if (theirMs === undefined) return;
       const roundTripMs = clock.monotonicMs() - startMs;

@@ -42,7 +42,14 @@ test.each([
     });
     const [port = 0] = await freePorts(1);
     const address = `127.0.0.1:${String(port)}`;
-    const call = { method: "GET", url: `http://${address}`, path: "/", headers: {}, timeoutMs: 1000 } as const;
+    const call = {
+      method: "GET",
+      url: `http://${address}`,
+      path: "/",
+      headers: {},
+      timeoutMs: 1000,
+      isIdempotent: true,
+    } as const;
     const seen: string[] = [];
     for (const takes of ["plain", "both", "secured", "both"] as const) {
       const served = await peerPort(takes, address, new ServerTls(files, silentLogger));
@@ -75,7 +82,14 @@ test("certificates that are refused keep members apart where TLS is wanted, not 
       onTestFinished(() => {
         client.close();
       });
-      const call = { method: "GET", url: `http://${address}`, path: "/", headers: {}, timeoutMs: 1000 } as const;
+      const call = {
+        method: "GET",
+        url: `http://${address}`,
+        path: "/",
+        headers: {},
+        timeoutMs: 1000,
+        isIdempotent: true,
+      } as const;
       return client.call(call).then(
         ({ body }) => body.toString(),
         () => "fails",
