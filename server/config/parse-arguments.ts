@@ -9,10 +9,8 @@ import type { Option } from "./option.ts";
 /** What a command line asks for. */
 export type ParsedArguments = { readonly kind: "given"; readonly given: Given } | { readonly kind: "help" } | Refusal;
 
-type Normalized = { readonly kind: "flags"; readonly flags: readonly string[] } | { readonly kind: "help" } | Refusal;
-
 type Step =
-  | { readonly kind: "flag"; readonly flag: string; readonly taken: 1 | 2 }
+  | { readonly kind: "flag"; readonly name: string; readonly text: string; readonly taken: 1 | 2 }
   | { readonly kind: "rest"; readonly from: 0 | 1 }
   | { readonly kind: "help" }
   | Refusal;
@@ -23,24 +21,17 @@ type Step =
  * `--help` counts where it stands: a bad flag before it is reported, one after it is not.
  */
 export function parseArguments(args: readonly string[]): ParsedArguments {
-  const normalized = normalizeArguments(args);
-  if (normalized.kind !== "flags") return normalized;
-  return { kind: "given", given: collect(normalized.flags) };
-}
-
-/** Brings a command line into the one form `--name=value`, each value checked in the order of writing. */
-export function normalizeArguments(args: readonly string[]): Normalized {
-  const flags: string[] = [];
+  const given = new Map<string, string>();
   for (let i = 0; i < args.length;) {
     const step = readStep(args[i] ?? "", args[i + 1]);
     switch (step.kind) {
       case "flag":
-        flags.push(step.flag);
+        give(given, step.name, step.text);
         i += step.taken;
         break;
       case "rest": {
         const positional = args[i + step.from];
-        if (positional === undefined) return { kind: "flags", flags };
+        if (positional === undefined) return { kind: "given", given };
         return refusal(`${JSON.stringify(positional)} is not a valid flag`);
       }
       case "help":
@@ -48,7 +39,7 @@ export function normalizeArguments(args: readonly string[]): Normalized {
         return step;
     }
   }
-  return { kind: "flags", flags };
+  return { kind: "given", given };
 }
 
 function readStep(argument: string, following: string | undefined): Step {
@@ -70,20 +61,11 @@ function readStep(argument: string, following: string | undefined): Step {
 
 function checked(option: Option, text: string, taken: 1 | 2): Step {
   const parsed = parseOptionValue(option, text);
-  if (parsed.ok) return { kind: "flag", flag: `--${option.name}=${text}`, taken };
+  if (parsed.ok) return { kind: "flag", name: option.name, text, taken };
   const shown = option.secret ? "" : ` ${JSON.stringify(text)}`;
   return usageError(
     option.kind === "bool"
       ? `invalid boolean value${shown} for -${option.name}: ${parsed.reason}`
       : `invalid value${shown} for flag -${option.name}: ${parsed.reason}`,
   );
-}
-
-function collect(flags: readonly string[]): Given {
-  const given = new Map<string, string>();
-  for (const flag of flags) {
-    const equals = flag.indexOf("=");
-    give(given, flag.slice("--".length, equals), flag.slice(equals + 1));
-  }
-  return given;
 }

@@ -1,22 +1,22 @@
 import { describe, expect, test } from "vitest";
-import { normalizeArguments } from "../../../server/config/parse-arguments.ts";
+import { parseArguments } from "../../../server/config/parse-arguments.ts";
 import { load, refused, run } from "./load.ts";
 
 describe("a command line in Go's syntax", () => {
   test.each([
-    ["-name a", ["--name=a"]],
-    ["--name a", ["--name=a"]],
-    ["-name=a", ["--name=a"]],
-    ["--name=a", ["--name=a"]],
-    ["--name=", ["--name="]],
-    ["--name=a=b", ["--name=a=b"]],
-    ["--name --data-dir", ["--name=--data-dir"]],
-    ["--auto-tls", ["--auto-tls=true"]],
-    ["--auto-tls --name a", ["--auto-tls=true", "--name=a"]],
-    ["-auto-tls=F", ["--auto-tls=F"]],
-    ["--name a --", ["--name=a"]],
-  ])("%s becomes %j", (line, flags) => {
-    expect(normalizeArguments(line.split(" "))).toEqual({ kind: "flags", flags });
+    ["-name a", { name: "a" }],
+    ["--name a", { name: "a" }],
+    ["-name=a", { name: "a" }],
+    ["--name=a", { name: "a" }],
+    ["--name=", { name: "" }],
+    ["--name=a=b", { name: "a=b" }],
+    ["--name --data-dir", { name: "--data-dir" }],
+    ["--auto-tls", { "auto-tls": "true" }],
+    ["--auto-tls --name a", { "auto-tls": "true", name: "a" }],
+    ["-auto-tls=F", { "auto-tls": "F" }],
+    ["--name a --", { name: "a" }],
+  ])("%s becomes %j", (line, given) => {
+    expect(parseArguments(line.split(" "))).toEqual({ kind: "given", given: new Map(Object.entries(given)) });
   });
 
   test("lets the later of two win", () => {
