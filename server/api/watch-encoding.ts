@@ -1,7 +1,8 @@
 import { MAX_EVENTS_AT_ONCE } from "../mvcc/watch-hub.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import type { WatchResponse } from "../proto/gen/rpc_pb.js";
-import { encodeEvents, encodeSharingEvents, encodeWatchResponse, type SharingForm } from "../proto/watch-codec.ts";
+import type { SharingForm } from "../proto/sharing-form.ts";
+import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../proto/watch-codec.ts";
 import type { Node } from "../node/node.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 

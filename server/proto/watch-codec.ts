@@ -2,6 +2,7 @@ import { toBinary } from "@bufbuild/protobuf";
 import type { Event, KeyValue } from "./gen/kv_pb.js";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "./gen/rpc_pb.js";
 import { encodeHeader } from "./header-codec.ts";
+import type { SharingForm } from "./sharing-form.ts";
 import { bytesFieldSize, enumFieldSize, lengthDelimitedSize, numberFieldSize, WireWriter } from "./wire.ts";
 
 const TAG = {
@@ -26,14 +27,6 @@ const FORM = Symbol("form on the wire");
 const MAX_KEPT_LIST_BYTES = 64 * 1024;
 
 type EventList = readonly Event[] & { [FORM]?: Uint8Array };
-
-/** A message on the wire in two parts, of which the second one is that of other messages, too. Neither may be changed. */
-export interface SharingForm {
-  readonly own: Uint8Array;
-  readonly shared: Uint8Array;
-  /** How many bytes were made for this message: the first one makes the shared part, too. */
-  readonly madeBytes: number;
-}
 
 /** The bytes of etcdserverpb.WatchResponse, as the generated codec writes them. */
 export function encodeWatchResponse(response: WatchResponse): Uint8Array {

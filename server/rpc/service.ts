@@ -3,9 +3,9 @@ import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2
 import type { AnswerTaker } from "../base/answer-taker.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
-import type { SharingForm } from "../proto/watch-codec.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyParts } from "../proto/message-walk.ts";
+import type { SharingForm } from "../proto/sharing-form.ts";
 
 /** What a handler may know of a call, whatever transport carries it. */
 export interface CallContext {
