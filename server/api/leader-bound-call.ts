@@ -1,7 +1,7 @@
-import type { AnswerTaker } from "../base/answer-taker.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
 import type { StreamCall } from "../rpc/service.ts";
+import { WrappedStream } from "./wrapped-stream.ts";
 
 /** How long a stream that asked for a leader goes on without one, in election timeouts (etcd's v3rpc interceptor). */
 const LEADERLESS_ELECTIONS = 3;
@@ -13,9 +13,8 @@ export type LeaderSource = Pick<Node, "leadership" | "clock" | "config">;
  * A stream that ends with its client, or with the fault no-leader once there has been no leader for too long. Whoever
  * handles it sees a call that was cancelled: its requests end, and what waits for the client stops waiting.
  */
-export class LeaderBoundCall implements StreamCall<unknown, unknown> {
+export class LeaderBoundCall extends WrappedStream {
   readonly requests: AsyncIterable<unknown>;
-  readonly #call: StreamCall<unknown, unknown>;
   readonly #lost = Promise.withResolvers<never>();
   readonly #timer: { cancel(): void };
   readonly #onCancelled: (() => void)[] = [];
@@ -23,7 +22,7 @@ export class LeaderBoundCall implements StreamCall<unknown, unknown> {
   #endRequests: () => void = () => undefined;
 
   constructor(node: LeaderSource, call: StreamCall<unknown, unknown>) {
-    this.#call = call;
+    super(call);
     this.requests = this.#untilLost(call.requests);
     // Whoever awaits it hears of it; that nobody does any more is no bug.
     this.#lost.promise.catch(() => undefined);
@@ -41,8 +40,8 @@ export class LeaderBoundCall implements StreamCall<unknown, unknown> {
     return this.#lost.promise;
   }
 
-  get isCancelled(): boolean {
-    return this.#isLost || this.#call.isCancelled;
+  override get isCancelled(): boolean {
+    return this.#isLost || super.isCancelled;
   }
 
   /** The stream has ended: nobody needs to look for a leader any more. */
@@ -50,7 +49,7 @@ export class LeaderBoundCall implements StreamCall<unknown, unknown> {
     this.#timer.cancel();
   }
 
-  onCancelled(run: () => void): void {
+  override onCancelled(run: () => void): void {
     let hasRun = false;
     const once = (): void => {
       if (!hasRun) run();
@@ -58,27 +57,15 @@ export class LeaderBoundCall implements StreamCall<unknown, unknown> {
     };
     if (this.#isLost) once();
     else this.#onCancelled.push(once);
-    this.#call.onCancelled(once);
+    super.onCancelled(once);
   }
 
-  get taker(): AnswerTaker | undefined {
-    return this.#call.taker;
+  override send(message: unknown): boolean {
+    return this.#isLost || super.send(message);
   }
 
-  metadata(key: string): string | undefined {
-    return this.#call.metadata(key);
-  }
-
-  peerCommonName(): string | undefined {
-    return this.#call.peerCommonName();
-  }
-
-  send(message: unknown): boolean {
-    return this.#isLost || this.#call.send(message);
-  }
-
-  drained(): Promise<void> {
-    return this.#isLost ? Promise.resolve() : this.#call.drained();
+  override drained(): Promise<void> {
+    return this.#isLost ? Promise.resolve() : super.drained();
   }
 
   #lose(): void {

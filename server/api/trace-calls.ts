@@ -1,11 +1,11 @@
-import type { AnswerTaker } from "../base/answer-taker.ts";
 import type { Compatibility } from "../base/compatibility.ts";
 import { Fifo } from "../base/fifo.ts";
 import type { Span, SpanAttributes, Tracer } from "../ports/tracer.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext, StreamCall } from "../rpc/service.ts";
-import { Code, type Status } from "../rpc/status.ts";
+import { BUG, Code, type Status } from "../rpc/status.ts";
 import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
+import { WrappedStream } from "./wrapped-stream.ts";
 
 /** Spans of one stream that wait for their answers. Nobody counts their memory, so the oldest one ends early beyond that. */
 const MAX_OPEN_SPANS = 16;
@@ -92,7 +92,7 @@ class CallTrace {
     try {
       return await handle();
     } catch (error) {
-      status = statusOf(error) ?? { code: Code.INTERNAL, message: "internal error" };
+      status = statusOf(error) ?? BUG;
       throw error;
     } finally {
       const code = call.isCancelled ? Code.CANCELED : status.code;
@@ -114,47 +114,23 @@ class CallTrace {
 }
 
 /** A stream whose trace sees its messages. */
-class TracedStream implements StreamCall<unknown, unknown> {
-  readonly requests = this.#seenRequests();
-  readonly #call: StreamCall<unknown, unknown>;
+class TracedStream extends WrappedStream {
+  readonly requests: AsyncIterable<unknown>;
   readonly #trace: CallTrace;
 
   constructor(call: StreamCall<unknown, unknown>, trace: CallTrace) {
-    this.#call = call;
+    super(call);
     this.#trace = trace;
+    this.requests = this.#seen(call.requests);
   }
 
-  get isCancelled(): boolean {
-    return this.#call.isCancelled;
-  }
-
-  get taker(): AnswerTaker | undefined {
-    return this.#call.taker;
-  }
-
-  onCancelled(run: () => void): void {
-    this.#call.onCancelled(run);
-  }
-
-  metadata(key: string): string | undefined {
-    return this.#call.metadata(key);
-  }
-
-  peerCommonName(): string | undefined {
-    return this.#call.peerCommonName();
-  }
-
-  send(message: unknown): boolean {
+  override send(message: unknown): boolean {
     this.#trace.onResponse(message);
-    return this.#call.send(message);
+    return super.send(message);
   }
 
-  drained(): Promise<void> {
-    return this.#call.drained();
-  }
-
-  async *#seenRequests(): AsyncGenerator<unknown> {
-    for await (const request of this.#call.requests) {
+  async *#seen(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
+    for await (const request of requests) {
       this.#trace.onRequest(request);
       yield request;
     }

@@ -5,7 +5,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { CallAccount } from "../rpc/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
-import { Code, RpcError, type Status } from "../rpc/status.ts";
+import { BUG, Code, RpcError, type Status } from "../rpc/status.ts";
 import type { GatewayCall } from "./gateway-call.ts";
 import { nextTurn } from "../ports/pause.ts";
 import { AnswerLines } from "./answer-lines.ts";
@@ -151,7 +151,7 @@ async function withStatus<T>(
   } catch (error) {
     const status = statusOf(error);
     if (!status) guard.onBug(error);
-    const { code, message } = status ?? { code: Code.INTERNAL, message: "internal error" };
+    const { code, message } = status ?? BUG;
     end(code);
     throw new RpcError(code, message, { cause: error });
   } finally {

@@ -6,7 +6,7 @@ import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { CallAccount } from "../rpc/call-account.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext } from "../rpc/service.ts";
-import { Code, type Status } from "../rpc/status.ts";
+import { BUG, Code, type Status } from "../rpc/status.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
 import { ANSWER_HEADERS, onlyStatus, trailersOf } from "./call-status.ts";
 import { prefixOf } from "./message-reader.ts";
@@ -20,8 +20,6 @@ const CLIENT_VERSION = "client-api-version";
 const MAX_UNCOUNTED_BYTES = 256 * 1024;
 
 const EXPIRED: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
-/** How a call ends that has met a bug. */
-const BUG: Status = { code: Code.INTERNAL, message: "internal error" };
 
 /** A request that is a call, and where it came from. */
 export interface Calling {

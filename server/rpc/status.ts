@@ -26,6 +26,9 @@ export interface Status {
   readonly message: string;
 }
 
+/** How a call ends that has met a bug. */
+export const BUG: Status = { code: Code.INTERNAL, message: "internal error" };
+
 /** Ends an RPC with a status that no fault stands for. */
 export class RpcError extends Error {
   override readonly name = "RpcError";

@@ -1,0 +1,40 @@
+import type { AnswerTaker } from "../base/answer-taker.ts";
+import type { StreamCall } from "../rpc/service.ts";
+
+/** A stream that stands before another one and passes on whatever it does not override. */
+export abstract class WrappedStream implements StreamCall<unknown, unknown> {
+  abstract readonly requests: AsyncIterable<unknown>;
+  readonly #call: StreamCall<unknown, unknown>;
+
+  constructor(call: StreamCall<unknown, unknown>) {
+    this.#call = call;
+  }
+
+  get isCancelled(): boolean {
+    return this.#call.isCancelled;
+  }
+
+  get taker(): AnswerTaker | undefined {
+    return this.#call.taker;
+  }
+
+  onCancelled(run: () => void): void {
+    this.#call.onCancelled(run);
+  }
+
+  metadata(key: string): string | undefined {
+    return this.#call.metadata(key);
+  }
+
+  peerCommonName(): string | undefined {
+    return this.#call.peerCommonName();
+  }
+
+  send(message: unknown): boolean {
+    return this.#call.send(message);
+  }
+
+  drained(): Promise<void> {
+    return this.#call.drained();
+  }
+}
