@@ -5,7 +5,7 @@ import { JsonValues } from "./json-values.ts";
 /** JSON costs up to this much more than the message that it says: base64, names, numbers as text. */
 const JSON_OVERHEAD = 4;
 /** Pieces from this length on wait for their turn: hundreds of connections may bring megabytes each at once. */
-const WAITS_FROM = 16 * 1024;
+const WAITS_FROM = 4 * 1024;
 
 /** The JSON values in a text that arrives in pieces; each counts until the next is asked for. Fault: one of them is too long. */
 export async function* jsonTexts(
