@@ -18,7 +18,7 @@ import {
 import { Election } from "../proto/gen/v3election_pb.js";
 import { Lock } from "../proto/gen/v3lock_pb.js";
 import { answerEncoder } from "../mvcc/wire-answer.ts";
-import { decodeTxn } from "../proto/nested-requests.ts";
+import { decodeTxn, decodeTxnInSlices } from "../proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
 import { decodeRange } from "../proto/range-codec.ts";
 import { bindService, type BoundMethod } from "../rpc/service.ts";
@@ -71,7 +71,11 @@ export function clientServices(node: Node, limits: ServiceLimits, auth: ServiceA
       "/etcdserverpb.KV/Range": { decode: decodeRange, encode: answerEncoder(RangeResponseSchema) },
       "/etcdserverpb.KV/RangeStream": { encode: answerEncoder(RangeStreamResponseSchema) },
       "/etcdserverpb.KV/DeleteRange": { encode: answerEncoder(DeleteRangeResponseSchema) },
-      "/etcdserverpb.KV/Txn": { decode: decodeTxn, encode: answerEncoder(TxnResponseSchema) },
+      "/etcdserverpb.KV/Txn": {
+        decode: decodeTxn,
+        decodeInSlices: decodeTxnInSlices,
+        encode: answerEncoder(TxnResponseSchema),
+      },
     }),
     ...bindService(
       Watch,

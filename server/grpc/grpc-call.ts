@@ -127,14 +127,19 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     try {
       return this.method.decode(bytes);
     } catch (error) {
-      const isBadText = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
-      const why = isBadText
-        ? "string field contains invalid UTF-8"
-        : (this.caller.options.unreadableText ?? messageOf(error));
-      const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${why}` };
-      this.breakOff(statusOf(error) ?? unreadable);
+      this.refuse(error);
       return undefined;
     }
+  }
+
+  /** Ends the call with what decoding its request has thrown. */
+  protected refuse(error: unknown): void {
+    const isBadText = (error as NodeJS.ErrnoException).code === "ERR_ENCODING_INVALID_ENCODED_DATA";
+    const why = isBadText
+      ? "string field contains invalid UTF-8"
+      : (this.caller.options.unreadableText ?? messageOf(error));
+    const unreadable = { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${why}` };
+    this.breakOff(statusOf(error) ?? unreadable);
   }
 
   /** Runs the handler as work of its own: a bug in it, or in what comes of it later, ends this call alone. */

@@ -1,10 +1,12 @@
+import type { Slices } from "../base/slices.ts";
 import { UNARY_CALL_BYTES, requestBytes } from "../rpc/call-account.ts";
+import { roomInTurn } from "../rpc/room-in-turn.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
 import { onlyMessage } from "./message-reader.ts";
 import type { RequestHandler } from "./request-handler.ts";
-import { RequestMessages } from "./request-messages.ts";
+import { LARGE_BYTES, RequestMessages } from "./request-messages.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
@@ -55,10 +57,31 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
+    const { decodeInSlices } = this.method;
+    if (decodeInSlices && bytes.length >= LARGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
     const request = this.decode(bytes);
     if (request === undefined) return;
     const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
     if (size > SMALL_REQUEST_BYTES) this.memory.keep(size);
+    this.begin(() => this.#answer(request));
+  }
+
+  /** What the request will take counts before its first pause. */
+  async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => Slices<unknown>): Promise<void> {
+    this.caller.options.onReceived?.(this.method, bytes.length);
+    let step: IteratorResult<undefined, unknown> | undefined;
+    try {
+      const slices = decode(bytes);
+      this.memory.keep(requestBytes(this.method, bytes));
+      while (step?.done !== true) {
+        await roomInTurn();
+        if (this.isCancelled) return;
+        step = slices.next();
+      }
+    } catch (error) {
+      return this.refuse(error);
+    }
+    const request = step.value;
     this.begin(() => this.#answer(request));
   }
 

@@ -1,4 +1,5 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
+import type { Slices } from "../base/slices.ts";
 import {
   InternalRaftRequestSchema,
   RequestSchema,
@@ -11,7 +12,9 @@ import { decodeHotEntry } from "./entry-codec.ts";
 import { rememberWire } from "./other-form.ts";
 import { plainly } from "./plainly.ts";
 import { withReadableTexts } from "./readable-texts.ts";
-import { readTxn } from "./txn-codec.ts";
+import { readTxn, readTxnInSlices } from "./txn-codec.ts";
+import { WireError } from "./wire-error.ts";
+import { WireReader } from "./wire.ts";
 
 /** Messages within messages in a client's txn: two a level, and etcd's limit of operations lets 128 levels through. */
 const TXN_DEPTH = 300;
@@ -20,7 +23,21 @@ const ENTRY_DEPTH = 1000;
 
 /** A txn as a client sent it. */
 export function decodeTxn(bytes: Uint8Array): TxnRequest {
-  const plain = plainly(bytes, readTxn);
+  return txnOf(bytes, plainly(bytes, readTxn));
+}
+
+/** The same with pauses. What is out of the ordinary is read without any. */
+export function* decodeTxnInSlices(bytes: Uint8Array): Slices<TxnRequest> {
+  let plain: TxnRequest | undefined;
+  try {
+    plain = yield* readTxnInSlices(new WireReader(bytes));
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+  }
+  return txnOf(bytes, plain);
+}
+
+function txnOf(bytes: Uint8Array, plain: TxnRequest | undefined): TxnRequest {
   if (!plain) return decodeRequest(TxnRequestSchema, bytes, { recursionLimit: TXN_DEPTH });
   rememberWire(plain, bytes);
   return plain;

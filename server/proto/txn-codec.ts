@@ -1,3 +1,4 @@
+import type { Slices } from "../base/slices.ts";
 import type { Compare, DeleteRangeRequest, RequestOp, TxnRequest } from "./gen/rpc_pb.js";
 import { putSize, readPut, writePut } from "./put-codec.ts";
 import { rangeSize, readRange, writeRange } from "./range-codec.ts";
@@ -37,30 +38,70 @@ const MAX_ENUM = 4;
 /** Transactions within each other, the outermost included: a size is worked out anew at each level above. */
 const MAX_LEVELS = 8;
 
+/** Operations and comparisons that are read between two pauses. */
+const SLICE_PARTS = 1000;
+
 const EMPTY = new Uint8Array(0);
 
 /** Reads a transaction, its keys and values as views on the bytes; undefined: it is left to the generated codec. */
 export function readTxn(reader: WireReader, levels = MAX_LEVELS): TxnRequest | undefined {
   if (levels === 0) return undefined;
-  const compare: Compare[] = [];
-  const success: RequestOp[] = [];
-  const failure: RequestOp[] = [];
+  const txn = emptyTxn();
   while (!reader.done) {
     const tag = reader.tag();
     if (tag !== TAG.compare && tag !== TAG.success && tag !== TAG.failure) return undefined;
     const outer = reader.enter();
-    if (tag === TAG.compare) {
-      const comparison = readCompare(reader);
-      if (!comparison) return undefined;
-      compare.push(comparison);
-    } else {
-      const operation = readOp(reader, levels);
-      if (!operation) return undefined;
-      (tag === TAG.success ? success : failure).push(operation);
-    }
+    if (!addPart(txn, tag, tag === TAG.compare ? readCompare(reader) : readOp(reader, levels))) return undefined;
     reader.leave(outer);
   }
-  return { $typeName: "etcdserverpb.TxnRequest", compare, success, failure };
+  return txn;
+}
+
+/** The same with pauses, for one of thousands of operations. */
+export function* readTxnInSlices(
+  reader: WireReader,
+  levels = MAX_LEVELS,
+  read = { parts: 0 },
+): Slices<TxnRequest | undefined> {
+  if (levels === 0) return undefined;
+  const txn = emptyTxn();
+  while (!reader.done) {
+    if (++read.parts % SLICE_PARTS === 0) yield;
+    const tag = reader.tag();
+    if (tag !== TAG.compare && tag !== TAG.success && tag !== TAG.failure) return undefined;
+    const outer = reader.enter();
+    let part: Compare | RequestOp | undefined;
+    if (tag === TAG.compare) part = readCompare(reader);
+    else if (reader.peek() !== OP_TAG.txn) part = readOp(reader, levels);
+    else part = yield* readNested(reader, (inner) => readTxnInSlices(inner, levels - 1, read));
+    if (!addPart(txn, tag, part)) return undefined;
+    reader.leave(outer);
+  }
+  return txn;
+}
+
+function* readNested(
+  reader: WireReader,
+  readInner: (reader: WireReader) => Slices<TxnRequest | undefined>,
+): Slices<RequestOp | undefined> {
+  reader.tag();
+  const outer = reader.enter();
+  const value = yield* readInner(reader);
+  if (!value) return undefined;
+  reader.leave(outer);
+  return reader.done ? { $typeName: "etcdserverpb.RequestOp", request: { case: "requestTxn", value } } : undefined;
+}
+
+function emptyTxn(): TxnRequest {
+  return { $typeName: "etcdserverpb.TxnRequest", compare: [], success: [], failure: [] };
+}
+
+/** False: there is none. */
+function addPart(txn: TxnRequest, tag: number, part: Compare | RequestOp | undefined): boolean {
+  if (!part) return false;
+  if (part.$typeName === "etcdserverpb.Compare") txn.compare.push(part);
+  else (tag === TAG.success ? txn.success : txn.failure).push(part);
+  return true;
 }
 
 /** Whether the writer here knows all that is in a transaction. */

@@ -141,6 +141,11 @@ export class WireReader {
     return this.#position >= this.#end;
   }
 
+  /** The next byte, which stays unread; undefined at the end. */
+  peek(): number | undefined {
+    return this.done ? undefined : this.#buffer[this.#position];
+  }
+
   /** Where the next byte is read. */
   get position(): number {
     return this.#position;

@@ -3,6 +3,7 @@ import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2
 import type { AnswerTaker } from "../base/answer-taker.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
+import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
 import { hasTooManyParts } from "../proto/message-walk.ts";
 import type { SharingForm } from "../proto/sharing-form.ts";
@@ -57,6 +58,8 @@ interface MethodCodec {
   readonly name: string;
   /** Throws a fault for what would take too long to decode. */
   readonly decode: (bytes: Uint8Array) => unknown;
+  /** The same with pauses, where a request may have thousands of parts. */
+  readonly decodeInSlices: ((bytes: Uint8Array) => Slices<unknown>) | undefined;
   readonly encode: (message: unknown) => Uint8Array;
   /** The same bytes without a copy of what many messages share; undefined where this one shares nothing. */
   readonly encodeSharing: ((message: unknown) => SharingForm | undefined) | undefined;
@@ -72,6 +75,7 @@ export type BoundMethod = MethodCodec &
 /** Codecs that replace the generated ones where the profile says so, by method path. */
 export interface CodecOverride {
   readonly decode?: (bytes: Uint8Array) => unknown;
+  readonly decodeInSlices?: (bytes: Uint8Array) => Slices<unknown>;
   readonly encode?: (message: unknown) => Uint8Array;
   readonly encodeSharing?: (message: unknown) => SharingForm | undefined;
 }
@@ -95,6 +99,7 @@ function bindMethod(
   const { input, output } = method;
   const path = `/${service}/${method.name}`;
   const decode = overrides[path]?.decode ?? ((bytes) => decodeRequest(input, bytes));
+  const decodeInSlices = overrides[path]?.decodeInSlices;
   const codec: MethodCodec = {
     path,
     service,
@@ -102,9 +107,15 @@ function bindMethod(
     output,
     name: method.name,
     decode: (bytes) => {
-      if (hasTooManyParts(input, bytes)) throw new DomainError("request-too-large");
+      checkParts(input, bytes);
       return decode(bytes);
     },
+    decodeInSlices:
+      decodeInSlices &&
+      ((bytes) => {
+        checkParts(input, bytes);
+        return decodeInSlices(bytes);
+      }),
     encode: overrides[path]?.encode ?? ((message) => toBinary(output, message as MessageShape<typeof output>)),
     encodeSharing: overrides[path]?.encodeSharing,
   };
@@ -113,4 +124,8 @@ function bindMethod(
     return { ...codec, kind: "unary", handle: handle as UnaryHandler<unknown, unknown> };
   const kind = method.methodKind === "server_streaming" ? "server_streaming" : "bidi_streaming";
   return { ...codec, kind, handle: handle as StreamHandler<unknown, unknown> };
+}
+
+function checkParts(input: DescMessage, bytes: Uint8Array): void {
+  if (hasTooManyParts(input, bytes)) throw new DomainError("request-too-large");
 }

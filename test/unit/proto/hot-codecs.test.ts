@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { atOnce } from "../../../server/base/slices.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import {
   PutRequestSchema,
@@ -14,7 +15,7 @@ import {
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
 import { encodeHeader } from "../../../server/proto/header-codec.ts";
 import { decodeHotEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
-import { decodeTxn } from "../../../server/proto/nested-requests.ts";
+import { decodeTxn, decodeTxnInSlices } from "../../../server/proto/nested-requests.ts";
 import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
 import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { decodeRange } from "../../../server/proto/range-codec.ts";
@@ -147,6 +148,7 @@ test("transactions are written and read as by the generated codecs, byte for byt
       const by = { username: "root", authRevision: 3n };
       const message = create(TxnRequestSchema, within(init, around));
       expect(decodeTxn(toBinary(TxnRequestSchema, message))).toEqual(message);
+      expect(atOnce(decodeTxnInSlices(toBinary(TxnRequestSchema, message)))).toEqual(message);
       const request = create(InternalRaftRequestSchema, { txn: message, header: { ID: id, ...by } });
       const entry = toBinary(InternalRaftRequestSchema, request);
       const written = encodeTxnEntry(message, { id, ...by });
@@ -268,4 +270,21 @@ test("any bytes are read or refused as by the common decoder: also what nobody k
     }),
     { numRuns: 2000 },
   );
+});
+
+test("a damaged transaction is read or refused in slices as in one piece", () => {
+  fc.assert(
+    fc.property(txnOf(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, around, at, byte) => {
+      const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, within(init, around)));
+      if (input.length > 0) input[at % input.length] = byte;
+      expect(outcome(() => atOnce(decodeTxnInSlices(input)))).toEqual(outcome(() => decodeTxn(input)));
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+test("thousands of operations are read with pauses, however deep they stand", () => {
+  const one = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
+  const message = create(TxnRequestSchema, within({ success: Array.from({ length: 5000 }, () => one) }, 3));
+  expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(5);
 });
