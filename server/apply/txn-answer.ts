@@ -19,6 +19,8 @@ import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
 const TAG = { header: 0x0a, succeeded: 0x10, responses: 0x1a } as const;
 /** Answers encoded between two pauses. */
 const SLICE_ANSWERS = 500;
+/** An answer of so many bytes is followed by a pause. */
+const LARGE_ANSWER_BYTES = 64 * 1024;
 
 type Encode = (answer: Message) => Uint8Array;
 
@@ -66,7 +68,7 @@ export class TxnAnswer extends WireAnswer implements TxnResponse {
       known.set(answer, part);
       parts.push(part);
       size += lengthDelimitedSize(part ? lengthDelimitedSize(part.length) : 0);
-      if (parts.length % SLICE_ANSWERS === 0) yield;
+      if (parts.length % SLICE_ANSWERS === 0 || isLarge(part)) yield;
     }
     this.#parts = parts;
     return size;
@@ -85,7 +87,7 @@ export class TxnAnswer extends WireAnswer implements TxnResponse {
         if (part.body instanceof WireAnswer) yield* part.body.writeTo(writer);
         else writer.raw(part.body);
       }
-      if (at % SLICE_ANSWERS === SLICE_ANSWERS - 1) yield;
+      if (at % SLICE_ANSWERS === SLICE_ANSWERS - 1 || isLarge(part)) yield;
     }
   }
 }
@@ -97,6 +99,10 @@ function* measured(response: ResponseOp["response"]): Slices<Part | undefined> {
   if (value instanceof WireAnswer) return { tag, length: yield* value.measure(), body: value };
   const body = encode(value);
   return { tag, length: body.length, body };
+}
+
+function isLarge(part: Part | undefined): boolean {
+  return part !== undefined && part.length >= LARGE_ANSWER_BYTES;
 }
 
 function generated(schema: DescMessage): Encode {
