@@ -3,6 +3,7 @@ import { assert } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Index, NodeId, Term } from "../base/ids.ts";
 import { Pace } from "../base/pace.ts";
+import type { Slices } from "../base/slices.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
@@ -178,7 +179,7 @@ export class StateMachine {
   }
 
   /** All that was applied since the last call, as one atomic batch for the store: `buffer.flushed` when it is there. */
-  seal(position: AppliedPosition): readonly StoreOperation[] {
+  seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     this.#noteSize();
     return this.buffer.seal(position);
   }

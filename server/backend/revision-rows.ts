@@ -1,15 +1,19 @@
 import { assert } from "../base/assert.ts";
 import type { Revision } from "../base/ids.ts";
+import type { Slices } from "../base/slices.ts";
 import { markOf, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 
+/** Rows that become operations between two pauses. An ordinary batch has fewer. */
+const SLICE_ROWS = 4096;
+
 /** Records in the order of their revisions: columns, because there is one row for every write. */
 export class RevisionRows {
-  readonly #mains: number[] = [];
+  #mains: number[] = [];
   /** As `markOf` makes them. */
-  readonly #marks: number[] = [];
+  #marks: number[] = [];
   /** Undefined where the record was removed again. */
-  readonly #records: (Uint8Array | undefined)[] = [];
+  #records: (Uint8Array | undefined)[] = [];
   #bytes = 0;
 
   get count(): number {
@@ -34,6 +38,16 @@ export class RevisionRows {
     this.#bytes += 1 + REVISION_BYTES + record.length;
   }
 
+  /** Takes over rows that follow these. Where they are the most, that is a copy of three columns and no step for each row. */
+  appendAll(rows: RevisionRows): void {
+    const [main, last] = [rows.firstMain, this.#mains.at(-1)];
+    assert(main === undefined || last === undefined || last < main, "records come in the order of their revisions");
+    this.#mains = joined(this.#mains, rows.#mains);
+    this.#marks = joined(this.#marks, rows.#marks);
+    this.#records = joined(this.#records, rows.#records);
+    this.#bytes += rows.#bytes;
+  }
+
   get(main: Revision, sub: number): Uint8Array | undefined {
     const at = this.#find(main, sub);
     return at === undefined ? undefined : this.#records[at];
@@ -55,9 +69,10 @@ export class RevisionRows {
     }
   }
 
-  operations(): StoreOperation[] {
+  *operations(): Slices<StoreOperation[]> {
     const operations: StoreOperation[] = [];
     for (let at = 0; at < this.#mains.length; at++) {
+      if (at > 0 && at % SLICE_ROWS === 0) yield;
       const value = this.#records[at];
       if (value) operations.push({ key: this.#storeKey(at), value });
     }
@@ -90,4 +105,10 @@ export class RevisionRows {
     const there = this.#mains[at] as number;
     return there < main || (there === main && (this.#marks[at] as number) >>> 1 < sub);
   }
+}
+
+function joined<T>(first: T[], second: readonly T[]): T[] {
+  if (second.length > first.length) return first.concat(second);
+  for (const each of second) first.push(each);
+  return first;
 }

@@ -35,11 +35,11 @@ export class SizeAccounting {
     return this.#addedRows;
   }
 
-  /** A row of so many bytes (key and value) is there from now on. */
-  added(rowBytes: number): void {
-    this.#rowBytes += rowBytes + ROW_OVERHEAD;
-    this.#rows++;
-    this.#addedRows++;
+  /** Rows of so many bytes in all (keys and values) are there from now on. */
+  added(rowBytes: number, rows = 1): void {
+    this.#rowBytes += rowBytes + rows * ROW_OVERHEAD;
+    this.#rows += rows;
+    this.#addedRows += rows;
     this.#grow(this.dbSizeInUse);
   }
 

@@ -2,6 +2,7 @@ import { assert } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { Index, Revision, Term } from "../base/ids.ts";
 import { LargeMap } from "../base/large-map.ts";
+import type { Slices } from "../base/slices.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { bucketKey, META } from "./buckets.ts";
 import type { AnyBucket } from "./buckets.ts";
@@ -70,6 +71,11 @@ export class WriteBuffer {
     this.#active.revisions.append(revision, record);
   }
 
+  /** All records of a new revision, which were gathered elsewhere. */
+  putRevisions(rows: RevisionRows): void {
+    this.#active.revisions.appendAll(rows);
+  }
+
   getRevision(main: Revision, sub: number): Uint8Array | undefined {
     return this.#active.revisions.get(main, sub) ?? this.#sealed?.revisions.get(main, sub);
   }
@@ -111,18 +117,12 @@ export class WriteBuffer {
     return this.#sealed !== undefined;
   }
 
-  /** Closes the active generation and returns its one atomic batch. Only one may be under way: `flushed` first. */
-  seal(position: AppliedPosition): readonly StoreOperation[] {
+  /** Closes the active generation at once, and makes its one atomic batch. Only one may be under way: `flushed` first. */
+  seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     assert(this.#sealed === undefined, "one batch is written at a time");
-    const generation = this.#active;
+    this.#sealed = this.#active;
     this.#active = new Generation();
-    this.#sealed = generation;
-    const operations: StoreOperation[] = generation.revisions.operations();
-    for (const [key, row] of generation.others) {
-      operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
-    }
-    operations.push(...positionRows(position));
-    return operations;
+    return batchOf(this.#sealed, position);
   }
 
   /** The sealed batch is in the store. */
@@ -130,6 +130,13 @@ export class WriteBuffer {
     assert(this.#sealed !== undefined, "a batch was under way");
     this.#sealed = undefined;
   }
+}
+
+function* batchOf({ revisions, others }: Generation, position: AppliedPosition): Slices<readonly StoreOperation[]> {
+  const operations = yield* revisions.operations();
+  for (const [key, row] of others) operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
+  operations.push(...positionRows(position));
+  return operations;
 }
 
 function positionRows({ index, term, confState }: AppliedPosition): StoreOperation[] {

@@ -70,6 +70,7 @@ export class Lessor {
   readonly #expiries = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.reportMs));
   readonly #checkpoints = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.checkpointMs));
   #isPrimary = false;
+  #isChanging = false;
 
   constructor(options: LessorOptions) {
     this.#options = options;
@@ -77,6 +78,11 @@ export class Lessor {
 
   get isPrimary(): boolean {
     return this.#isPrimary;
+  }
+
+  /** A large write is half done: which keys are attached is neither what it was nor what it will be. */
+  get isChanging(): boolean {
+    return this.#isChanging;
   }
 
   get leaseCount(): number {
@@ -187,6 +193,12 @@ export class Lessor {
     if (id === undefined) return;
     this.#leaseByKey.delete(key);
     this.#leases.get(id)?.keys?.delete(key);
+  }
+
+  *changing(work: Slices<void>): Slices<void> {
+    this.#isChanging = true;
+    yield* work;
+    this.#isChanging = false;
   }
 
   /** This member leads now: every lease gets its time anew, plus `extendMs` for what the election took. */

@@ -6,6 +6,7 @@ import type { LeaseId, Revision } from "../base/ids.ts";
 import { KeyPrints } from "../base/key-prints.ts";
 import { keyUnits, type Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
+import { RevisionRows } from "../backend/revision-rows.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import type { KeyChange } from "./events.ts";
@@ -60,6 +61,7 @@ export class WriteTxn implements RangeView {
   #prints: KeyPrints | undefined;
   #printed = 0;
   #operations = 0;
+  #rowBytes = 0;
   #putBytes = 0;
   #puts = 0;
   #deletes = 0;
@@ -131,6 +133,7 @@ export class WriteTxn implements RangeView {
     const sub = this.#changes.length;
     const record = encodeRecord(key, value, { createRevision, modRevision: main, version, lease });
     const rowBytes = REVISION_BYTES + record.length;
+    this.#rowBytes += rowBytes;
     this.#changes.push({
       name,
       key,
@@ -184,26 +187,41 @@ export class WriteTxn implements RangeView {
 
   /**
    * Writes the changes. Many are written in slices: first into the index, where nobody looks for a revision that is not
-   * the current one yet, and at last, in one turn, to where they would be seen.
+   * the current one yet, then to the leases, and at last, in one turn, to where they would be seen.
    */
   write(): Slices<void> | undefined {
     if (this.#changes.reduce((units, { key }) => units + keyUnits(key.length), 0) > SLICE_CHANGES)
       return this.#writeInSlices();
-    for (const change of this.#changes) this.#toIndex(change);
-    this.#finish();
+    for (const change of this.#changes) {
+      this.#toIndex(change);
+      this.#toLeases(change);
+      this.#targets.buffer.putRevision(change.version, change.record);
+    }
+    this.#count();
     return undefined;
   }
 
   *#writeInSlices(): Slices<void> {
+    const { buffer, leases } = this.#targets;
+    const rows = new RevisionRows();
+    yield* this.#eachInSlices((change) => {
+      this.#toIndex(change);
+      rows.append(change.version, change.record);
+    });
+    yield* leases.changing(this.#eachInSlices((change) => this.#toLeases(change)));
+    buffer.putRevisions(rows);
+    this.#count();
+  }
+
+  *#eachInSlices(write: (change: Change) => void): Slices<void> {
     let units = 0;
     for (const change of this.#changes) {
-      this.#toIndex(change);
+      write(change);
       units += keyUnits(change.key.length);
       if (units < SLICE_CHANGES) continue;
       units = 0;
       yield;
     }
-    this.#finish();
   }
 
   #toIndex({ name, version, record }: Change): void {
@@ -212,14 +230,15 @@ export class WriteTxn implements RangeView {
     if (!version.isTombstone) cache.set(version.main, version.sub, record);
   }
 
-  #finish(): void {
-    const { buffer, sizes, leases, tallies } = this.#targets;
-    for (const { name, version, record, lease } of this.#changes) {
-      buffer.putRevision(version, record);
-      sizes.added(version.rowBytes);
-      if (lease === 0n) leases.detach(name);
-      else leases.attach(name, lease);
-    }
+  #toLeases({ name, lease }: Change): void {
+    const { leases } = this.#targets;
+    if (lease === 0n) leases.detach(name);
+    else leases.attach(name, lease);
+  }
+
+  #count(): void {
+    const { sizes, tallies } = this.#targets;
+    sizes.added(this.#rowBytes, this.#changes.length);
     tallies.puts += this.#puts;
     tallies.putBytes += this.#putBytes;
     tallies.deletes += this.#deletes;
@@ -233,6 +252,7 @@ export class WriteTxn implements RangeView {
     // A long key is held once. For a short one a view costs more than the copy.
     const key = keyUnits(bytes.length) > 1 ? record.subarray(-bytes.length) : bytes;
     const rowBytes = TOMBSTONE_BYTES + record.length;
+    this.#rowBytes += rowBytes;
     this.#changes.push({
       name,
       key,

@@ -154,6 +154,8 @@ function* pagesOf(
   };
   let rest: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
   while (rest) {
+    // A flush could not bring the store as far as a write that is half done.
+    while (lessor.isChanging) yield undefined;
     rest = index.scan(rest, SLICE_KEYS, visit);
     work += SLICE_KEYS * LOOK_SHARE;
     if (writer.isFull || (!rest && !writer.isEmpty)) yield writer.take();

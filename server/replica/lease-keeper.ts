@@ -156,6 +156,7 @@ export class LeaseKeeper {
   async timeToLiveHere(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
     const { replica, clock, turns } = this.#options;
     await this.#inOffice(id);
+    if (withKeys) while (replica.machine.lessor.isChanging) await turns.next();
     const { lessor } = replica.machine;
     if (!lessor.isPrimary) throw new DomainError("not-primary-lessor");
     const lease = lessor.lookup(id);

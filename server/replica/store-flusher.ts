@@ -1,6 +1,7 @@
 import type { Revision } from "../base/ids.ts";
 import type { AppliedPosition } from "../backend/write-buffer.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
+import { nextTurn } from "../ports/pause.ts";
 import { NodeTallies } from "./node-tallies.ts";
 import type { Replica } from "../volume/replica.ts";
 
@@ -122,7 +123,10 @@ export class StoreFlusher {
     const revision = machine.mvcc.currentRevision;
     const { disk } = this.#tallies;
     const stop = this.#tallies.start(disk.commitSeconds);
-    const operations = machine.seal(position);
+    const sealing = machine.seal(position);
+    let step = sealing.next();
+    for (; step.done !== true; step = sealing.next()) await nextTurn(this.#clock);
+    const operations = step.value;
     await this.#tallies.timed(disk.commitWriteSeconds, () => store.write(operations, { sync: true }));
     machine.buffer.flushed();
     stop();

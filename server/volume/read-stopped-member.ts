@@ -7,6 +7,7 @@ import { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../backend/buckets.ts";
 import { rowKey } from "../backend/revision.ts";
 import type { Store, StoreScan } from "../backend/store.ts";
+import { atOnce } from "../base/slices.ts";
 import type { Disk } from "../ports/disk.ts";
 import { decodeEntryRequest } from "../proto/nested-requests.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
@@ -106,7 +107,7 @@ async function applyLog(options: StoppedMemberOptions, loaded: Loaded): Promise<
   const { store, machine, state } = loaded;
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
-    await store.write(machine.seal(position), { sync: false });
+    await store.write(atOnce(machine.seal(position)), { sync: false });
     machine.buffer.flushed();
   };
   const entries = await entriesAfter(options, state).catch(messageOf);

@@ -65,16 +65,28 @@ export class TestMachine {
 
   /** Applies one request the way it comes out of the log: encoded and decoded. */
   apply(init: RequestInit, isWaiting = true): Outcome {
+    const outcome = this.run(this.begin(init, isWaiting));
+    const { changes, revision } = outcome;
+    if (changes.length > MAX_EVENTS_AT_ONCE) atOnce(this.machine.watchHub.notifyInSlices(changes, revision));
+    else this.machine.watchHub.notify(changes, revision);
+    return outcome;
+  }
+
+  /** The same step by step; watchers are not told. */
+  begin(init: RequestInit, isWaiting = true): Fetching<Outcome> {
     const request = fromBinary(
       InternalRaftRequestSchema,
       toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, init)),
     );
     const entry = { index: this.machine.consistentIndex + 1, term: this.term };
-    const outcome = this.run(this.machine.apply(entry, request, { nowMs: this.nowMs, isWaiting }));
-    const { changes, revision } = outcome;
-    if (changes.length > MAX_EVENTS_AT_ONCE) atOnce(this.machine.watchHub.notifyInSlices(changes, revision));
-    else this.machine.watchHub.notify(changes, revision);
-    return outcome;
+    return this.machine.apply(entry, request, { nowMs: this.nowMs, isWaiting });
+  }
+
+  /** Applies a large write until its keys have begun to change leases. The result does the rest. */
+  applyHalf(init: RequestInit): () => Outcome {
+    const applying = this.begin(init);
+    while (!this.machine.lessor.isChanging) if (applying.next().done) throw new Error("it was written in one piece");
+    return () => this.run(applying);
   }
 
   /** Applies and answers; a fault becomes an error. */
@@ -146,7 +158,7 @@ export class TestMachine {
   /** Moves everything from the buffer into the store. */
   flush(): void {
     const { buffer, consistentIndex, term } = this.machine;
-    this.write(this.machine.seal({ index: consistentIndex, term, confState: undefined }));
+    this.write(atOnce(this.machine.seal({ index: consistentIndex, term, confState: undefined })));
     buffer.flushed();
   }
 

@@ -712,7 +712,7 @@ describe("alarms and quota", () => {
     m.flush();
     for (const key of ["a", "b", "c"]) {
       m.put(key, "v".repeat(10_000));
-      const batch = m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined });
+      const batch = atOnce(m.machine.seal({ index: m.machine.consistentIndex, term: 2, confState: undefined }));
       m.machine.buffer.flushed();
       expect(batch.filter((row) => (row.key[0] ?? 0) < KEY_PREFIX)).toEqual([]);
     }

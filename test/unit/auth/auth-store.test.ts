@@ -7,6 +7,7 @@ import { bucketKey, splitBucketKey } from "../../../server/backend/buckets.ts";
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
 import { DomainError, type Fault } from "../../../server/base/domain-error.ts";
+import { atOnce } from "../../../server/base/slices.ts";
 import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
 import {
   AuthRoleGrantPermissionRequestSchema,
@@ -30,7 +31,7 @@ beforeEach(() => {
 });
 
 function flush(): void {
-  for (const { key, value } of buffer.seal({ index: 0, term: 0, confState: undefined })) {
+  for (const { key, value } of atOnce(buffer.seal({ index: 0, term: 0, confState: undefined }))) {
     if (value) rows.set(byteString(key), value);
     else rows.delete(byteString(key));
   }

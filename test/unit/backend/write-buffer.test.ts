@@ -4,6 +4,8 @@ import { confStateJson, parseConfState } from "../../../server/backend/conf-stat
 import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
 import { rowKey } from "../../../server/backend/revision.ts";
+import { RevisionRows } from "../../../server/backend/revision-rows.ts";
+import { atOnce } from "../../../server/base/slices.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const POSITION = { index: 7, term: 3, confState: undefined };
@@ -30,7 +32,7 @@ test("what is sealed is still read until it is flushed, and what comes later win
   buffer.put("members", text("a"), text("1"));
   buffer.put("members", text("b"), text("1"));
   putRevision(buffer, 2);
-  buffer.seal(POSITION);
+  atOnce(buffer.seal(POSITION));
   buffer.put("members", text("a"), text("2"));
   buffer.delete("members", text("b"));
   putRevision(buffer, 3);
@@ -52,7 +54,7 @@ test("a batch holds the rows, the deletions and the position they lead to", () =
   buffer.delete("lease", text("x"));
   buffer.deleteRevision(2, 0, rowKey({ main: 2, sub: 0, isTombstone: false }));
   buffer.deleteRevision(1, 0, rowKey({ main: 1, sub: 0, isTombstone: false }));
-  const operations = buffer.seal(POSITION);
+  const operations = atOnce(buffer.seal(POSITION));
   const written = operations.map(({ key, value }) => [splitBucketKey(key).bucket, value === undefined]);
   expect(written).toEqual([
     ["key", false],
@@ -64,13 +66,13 @@ test("a batch holds the rows, the deletions and the position they lead to", () =
   expect(operations.find(({ key }) => compareBytes(key, bucketKey("meta", META.consistentIndex)) === 0)?.value).toEqual(
     Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 7),
   );
-  expect(() => buffer.seal(POSITION)).toThrow("one batch is written at a time");
+  expect(() => atOnce(buffer.seal(POSITION))).toThrow("one batch is written at a time");
 });
 
 test("rows from a revision on come in order, from both generations, without the deleted ones", () => {
   const buffer = new WriteBuffer();
   for (const main of [2, 3, 4]) putRevision(buffer, main);
-  buffer.seal(POSITION);
+  atOnce(buffer.seal(POSITION));
   putRevision(buffer, 5, 0);
   putRevision(buffer, 5, 1);
   putRevision(buffer, 6);
@@ -96,3 +98,25 @@ test("the configuration is written as etcd writes it, ids beyond 2^53 included",
   );
   expect(parseConfState(row)).toEqual(state);
 });
+
+test.each([
+  [0, 10_000],
+  [3, 10_000],
+  [10_000, 3],
+])(
+  "behind %d records, %d that were gathered elsewhere make the same batch as one by one, with pauses",
+  (before, count) => {
+    const [single, gathered, rows] = [new WriteBuffer(), new WriteBuffer(), new RevisionRows()];
+    for (const buffer of [single, gathered]) for (let sub = 0; sub < before; sub++) putRevision(buffer, 2, sub);
+    for (let sub = 0; sub < count; sub++) {
+      putRevision(single, 3, sub);
+      rows.append({ main: 3, sub, isTombstone: false }, text(`3/${sub}`));
+    }
+    gathered.putRevisions(rows);
+    expect([gathered.bytes, gathered.getRevision(3, 2)]).toEqual([single.bytes, text("3/2")]);
+    const sealing = gathered.seal(POSITION);
+    expect(sealing.next().done).toBe(false);
+    putRevision(gathered, 4);
+    expect(atOnce(sealing)).toEqual(atOnce(single.seal(POSITION)));
+  },
+);

@@ -130,6 +130,20 @@ test("a key that has left its lease on a later page is on none after a start", a
   expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
 });
 
+test("a start in the middle of a large revocation finds all keys on their lease, and the index is saved after it", async () => {
+  const setting = setUp(100);
+  const { member, store, flusher } = setting;
+  member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
+  putKeys(setting, 3000, 5n);
+  await flusher.flush();
+  const finish = member.applyHalf({ leaseRevoke: { ID: 5n } });
+  await savedAfterRest(setting);
+  expect((await loaded(store)).lessor.namesOf(5n)).toHaveLength(3000);
+  finish();
+  expect(await savedAfterRest(setting)).toBeDefined();
+  expect(contents(await loaded(store))).toEqual(contents(member.machine));
+});
+
 test("compactions that stay behind the saved index do not let it grow without end", async () => {
   const setting = setUp(100);
   let revision = 0;

@@ -96,6 +96,22 @@ test("with auth on, leases expire on behalf of root", () => {
   expect([setup.callers[0], setup.callers.at(-1)]).toEqual([undefined, root]);
 });
 
+test("nobody is told of a lease's keys while a large deletion has taken only some", async () => {
+  const setup = setUp();
+  const { machine, keeper, clock } = setup;
+  machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
+  for (let i = 0; i < 3000; i++) machine.put(`k${String(i)}`, "", 7n);
+  lead(setup);
+  const finish = machine.applyHalf({ deleteRange: { key: Buffer.from("k"), rangeEnd: Buffer.from("l") } });
+  const told = keeper.timeToLiveHere(7n, true);
+  for (let turn = 0; turn < 20; turn++) {
+    await settle();
+    if (turn === 10) finish();
+    clock.advance(1);
+  }
+  expect((await told).keys).toHaveLength(0);
+});
+
 test("a follower revokes nothing", () => {
   const setup = setUp();
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
