@@ -11,6 +11,7 @@ await runSteps([
   { name: "catch-up, a million keys", command: ["node", "test/integration/catch-up.ts", "--keys", "1000000"] },
   { name: "restarts behind proxies", command: ["node", "test/integration/restart-loop.ts"] },
   { name: "event loop", command: ["node", "test/integration/event-loop.ts"] },
+  { name: "heartbeats under large work", command: ["node", "test/integration/heartbeats.ts"] },
   { name: "etcd's suite e2e", command: ["node", "tools/conformance.ts", "--suite", "e2e"] },
   { name: "etcd 3.7's suite common", command: ["node", "tools/conformance.ts", "--suite", "common-3.7"] },
   { name: "etcd 3.7's suite e2e", command: ["node", "tools/conformance.ts", "--suite", "e2e-3.7"] },

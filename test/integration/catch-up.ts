@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
-import { bytes } from "../support/etcd-client.ts";
+import { FILLED_VALUE_BYTES, fillKeys } from "../support/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
 import { LatenessWatch } from "../support/lateness-watch.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
@@ -51,12 +50,8 @@ if (values.help) {
   process.exit(0);
 }
 
-const KEY_VALUE_BYTES = 1024;
 /** The issue's limit. */
 const MEMORY_GROWTH_MAX = 64 * 1024 * 1024;
-/** Keys in one transaction; etcd's limit is 128. */
-const KEYS_PER_TXN = 100;
-const TXNS_IN_FLIGHT = 8;
 const SAMPLE_MS = 100;
 /** The shortest time of writes alone. */
 const BASELINE_MS = 5000;
@@ -92,7 +87,7 @@ class SnapshotCutter {
   async before(peerPort: number): Promise<number> {
     const proxy = await TcpProxy.start(peerPort, (connection) => {
       if (!connection.opening.subarray(0, 40).toString("latin1").startsWith("POST /raft/snapshot")) return;
-      const middle = (keys * KEY_VALUE_BYTES) / 2;
+      const middle = (keys * FILLED_VALUE_BYTES) / 2;
       if (!this.#isArmed || connection.sentBytes < middle) return;
       this.#isArmed = false;
       this.cuts++;
@@ -118,7 +113,7 @@ async function catchUp(): Promise<void> {
     const follower = cluster.members.find((member) => member !== leader);
     if (!follower) throw new Error("there is no follower");
     await follower.kill();
-    await fill(leader);
+    await fillKeys(leader.client, keys);
     cutter.arm();
     isGood = await returnOf(follower, leader, cluster, cutter);
   } finally {
@@ -127,27 +122,6 @@ async function catchUp(): Promise<void> {
 }
 
 /** Writes the keys that the follower misses. */
-async function fill(leader: ClusterMember): Promise<void> {
-  const startMs = performance.now();
-  const value = new Uint8Array(KEY_VALUE_BYTES).fill(0x76);
-  let next = 0;
-  const writer = async (): Promise<void> => {
-    while (next < keys) {
-      const from = next;
-      next += KEYS_PER_TXN;
-      const success = Array.from({ length: Math.min(next, keys) - from }, (_, n) => {
-        const put = { key: bytes(`filled/${String(from + n).padStart(10, "0")}`), value };
-        return { request: { case: "requestPut" as const, value: put } };
-      });
-      // Again, if the leader has just changed.
-      await waitUntil("keys are written", () => leader.client.call(KV.method.txn, { success }, 30_000));
-    }
-  };
-  await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, writer));
-  const seconds = (performance.now() - startMs) / 1000;
-  console.log(`${String(keys)} keys of ${String(KEY_VALUE_BYTES)} bytes written in ${seconds.toFixed(0)} s`);
-}
-
 async function returnOf(
   follower: ClusterMember,
   leader: ClusterMember,

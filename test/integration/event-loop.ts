@@ -4,6 +4,7 @@ import { Client } from "../../server/client/client.ts";
 import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
+import { filledKey, fillKeys } from "../support/fill-keys.ts";
 import { LatenessWatch } from "../support/lateness-watch.ts";
 import { mebibytes, processMemory } from "../support/process-stats.ts";
 import { serverBinary } from "../support/server-binary.ts";
@@ -39,9 +40,6 @@ if (values.help) {
   process.exit(0);
 }
 
-const VALUE_BYTES = 1024;
-const KEYS_PER_TXN = 100;
-const TXNS_IN_FLIGHT = 8;
 const READERS = 10;
 /** 5 MB of keys and values. */
 const KEYS_PER_RANGE = 5000;
@@ -78,9 +76,9 @@ async function main(): Promise<void> {
 async function measure(member: ClusterMember, watch: LatenessWatch): Promise<boolean> {
   const during = (name: string, work: () => Promise<unknown>): Promise<void> =>
     measureWork({ member, watch, name, work });
-  await fill(member, keys);
+  await fillKeys(member.client, keys);
   // Half of it a second time: something to compact.
-  await fill(member, keys / 2);
+  await fillKeys(member.client, keys / 2);
   const load = new WriteLoad({
     endpoints: () => [member.client],
     perSecond: Number(values.rate),
@@ -122,29 +120,6 @@ async function measure(member: ClusterMember, watch: LatenessWatch): Promise<boo
   );
 }
 
-async function fill(member: ClusterMember, count: number): Promise<void> {
-  const startMs = performance.now();
-  const value = new Uint8Array(VALUE_BYTES).fill(0x76);
-  let next = 0;
-  const writer = async (): Promise<void> => {
-    while (next < count) {
-      const from = next;
-      next += KEYS_PER_TXN;
-      const success = [];
-      for (let n = from; n < Math.min(next, count); n++) {
-        success.push({ request: { case: "requestPut" as const, value: { key: bytes(keyOf(n)), value } } });
-      }
-      await member.client.call(KV.method.txn, { success }, 30_000);
-    }
-  };
-  await Promise.all(Array.from({ length: TXNS_IN_FLIGHT }, writer));
-  console.log(`     ${String(count)} keys written in ${((performance.now() - startMs) / 1000).toFixed(0)} s`);
-}
-
-function keyOf(n: number): string {
-  return `filled/${String(n).padStart(10, "0")}`;
-}
-
 async function streamAll({ client, clientUrl }: ClusterMember): Promise<void> {
   const heapBytes = async (): Promise<number> => {
     const { memstats } = (await (await fetch(`${clientUrl}/debug/vars`)).json()) as { memstats: { HeapAlloc: number } };
@@ -172,7 +147,7 @@ async function readRanges(member: ClusterMember): Promise<void> {
     while (performance.now() < until) {
       const from = (position * 7919 + count * KEYS_PER_RANGE) % Math.max(1, keys - KEYS_PER_RANGE);
       const { kvs } = await client.kv.range(
-        { key: bytes(keyOf(from)), rangeEnd: bytes(keyOf(from + KEYS_PER_RANGE)) },
+        { key: filledKey(from), rangeEnd: filledKey(from + KEYS_PER_RANGE) },
         { timeoutMs: LONG_CALL_MS },
       );
       count++;

@@ -75,7 +75,7 @@ export function dearRequests(): readonly DearRequest[] {
     txn("a transaction beyond the limit of a request", {
       success: nested([40, 40], 40, (at) => remove(`${"long".repeat(4)}/${String(at)}`)),
     }),
-    txn("16 ranges over all keys", { success: times(16, () => range()) }),
+    txn("32 ranges over all keys", { success: times(32, () => range()) }),
     txn("128 counts of all keys", { success: times(128, () => range({ countOnly: true })) }),
     txn("all values compared, in a nested transaction", {
       success: [{ request: { case: "requestTxn", value: { compare: [everyValue] } } }, put("after", "")],
@@ -110,11 +110,13 @@ async function leaseLongKeys(client: EtcdClient, count: number, length: number):
   await client.call(Lease.method.leaseRevoke, { ID }, TIMEOUT_MS);
 }
 
-function txn(name: string, request: Txn): DearRequest {
+/** A transaction as such a request. */
+export function txn(name: string, request: Txn): DearRequest {
   return call(name, (client) => client.call(KV.method.txn, request, TIMEOUT_MS));
 }
 
-function call(name: string, send: (client: EtcdClient) => Promise<unknown>): DearRequest {
+/** Any call as one. */
+export function call(name: string, send: (client: EtcdClient) => Promise<unknown>): DearRequest {
   return { name, send: (client) => send(client).then(() => "answered", details) };
 }
 

@@ -1,0 +1,55 @@
+import { get } from "node:http";
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { MessageType } from "../../../server/proto/raft-message.ts";
+import { isLinkHeartbeat, MessageDecoder } from "../../../server/transport/message-codec.ts";
+
+/*
+ * Opens a learner's stream to a leader and times the heartbeats on it. It is to be started by `fork`, with the stream's URL and
+ * headers. It says "ready" at the first heartbeat, and answers every message with what it has heard since the last one.
+ */
+export interface Heard {
+  readonly longestGapMs: number;
+  /** How long this process itself did not run at most: the machine stood still. */
+  readonly ownDelayMs: number;
+  /** In how many terms heartbeats have come since the start. A leader that loses its office sends none. */
+  readonly terms: number;
+}
+
+const RESOLUTION_MS = 2;
+const NANOSECONDS_PER_MS = 1e6;
+
+const [url = "", headers = "{}"] = process.argv.slice(2);
+const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+const terms = new Set<number>();
+let lastMs: number | undefined;
+let longestGapMs = 0;
+
+get(url, { headers: JSON.parse(headers) as Record<string, string> }, (response) => {
+  if (response.statusCode !== 200) throw new Error(`the leader refuses the stream: ${String(response.statusCode)}`);
+  const decoder = new MessageDecoder();
+  response.on("data", (chunk: Buffer) => {
+    for (const message of decoder.push(chunk)) {
+      if (message.type !== MessageType.Heartbeat || isLinkHeartbeat(message)) continue;
+      if (lastMs === undefined) process.send?.("ready");
+      terms.add(message.term);
+      endGap();
+    }
+  });
+});
+
+delay.enable();
+process.on("message", () => {
+  // One that never ends counts, too.
+  endGap();
+  const ownDelayMs = Math.max(0, delay.max / NANOSECONDS_PER_MS - RESOLUTION_MS);
+  process.send?.({ longestGapMs, ownDelayMs, terms: terms.size } satisfies Heard);
+  longestGapMs = 0;
+  delay.reset();
+});
+process.on("disconnect", () => process.exit());
+
+function endGap(): void {
+  const nowMs = performance.now();
+  longestGapMs = Math.max(longestGapMs, nowMs - (lastMs ?? nowMs));
+  lastMs = nowMs;
+}

@@ -1,0 +1,49 @@
+import { fork, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { hexId } from "../../../server/base/ids.ts";
+import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
+import { raftHeaders } from "../../../server/transport/network-identity.ts";
+import type { ClusterMember } from "../../support/cluster.ts";
+import { runFirst } from "../../support/run-first.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import type { Heard } from "./listener-process.ts";
+
+/** Nobody listens there: the learner never answers, so it is sent nothing but heartbeats. */
+const PEER_URL = "http://127.0.0.1:1";
+
+/** A learner that only listens to its leader's heartbeats, in a process of its own. */
+export class Listener {
+  readonly #process: ChildProcess;
+
+  private constructor(child: ChildProcess) {
+    this.#process = child;
+  }
+
+  static async join(leader: ClusterMember): Promise<Listener> {
+    const { header, member } = await waitUntil("a learner is added", () =>
+      leader.client.call(Cluster.method.memberAdd, { peerURLs: [PEER_URL], isLearner: true }),
+    );
+    if (!header || !member) throw new Error("the answer names cluster and learner");
+    const { version } = await leader.client.status();
+    const identity = { selfId: member.ID, clusterId: header.clusterId, etcdVersion: version, localPeerUrls: [] };
+    const child = fork(join(import.meta.dirname, "listener-process.ts"), [
+      `${leader.peerUrl}/raft/stream/message/${hexId(member.ID)}`,
+      JSON.stringify({ ...raftHeaders(identity), "X-Raft-To": hexId(header.memberId) }),
+    ]);
+    await once(child, "message", { signal: AbortSignal.timeout(30_000) });
+    if (child.pid !== undefined) runFirst(child.pid);
+    return new Listener(child);
+  }
+
+  /** What it has heard since it was last asked. */
+  async ask(): Promise<Heard> {
+    const answer = once(this.#process, "message");
+    this.#process.send("what have you heard?");
+    return ((await answer) as [Heard])[0];
+  }
+
+  stop(): void {
+    this.#process.kill("SIGKILL");
+  }
+}

@@ -1,0 +1,80 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { MAX_FRAME_BYTES } from "../../../server/http2/frame.ts";
+import { bytes } from "../../support/etcd-client.ts";
+import { GreedyHost, rawCall, type RawCall } from "../../support/greedy-host.ts";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "../../support/http2-frames.ts";
+import type { DearRequest } from "../cost/dear-requests.ts";
+
+const FLOOD_MS = 3000;
+const WATCHERS = 18_000;
+const WEBSOCKET =
+  "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\nSec-WebSocket-Version: 13\r\n\r\n";
+const GREETING = Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, new Uint8Array())]);
+
+/** Connections that send as fast as they can and read nothing, and then hang up. */
+export function unreadFloods(): readonly DearRequest[] {
+  const progress = rawCall(Watch.method.watch, { requestUnion: { case: "progressRequest", value: {} } });
+  return [
+    flood("requests for progress", (host) => {
+      host.send(1, onOneStream(Array.from({ length: 500_000 }, () => progress)));
+    }),
+    flood("18,000 watchers that are cancelled", (host) => {
+      host.send(1, onOneStream(watchersCancelled()));
+    }),
+    flood("pings", (host) => {
+      host.send(1, Buffer.concat([GREETING, Buffer.alloc(17_000_000, frame(FRAME.ping, 0, 0, new Uint8Array(8)))]));
+    }),
+    flood("small WebSocket frames", (host) => {
+      host.send(1, Buffer.concat([Buffer.from(WEBSOCKET), Buffer.alloc(14_000_000, "89810000000020", "hex")]));
+    }),
+    flood("calls that are reset at once", (host) => {
+      host.send(1, resetCalls(100_000));
+    }),
+    flood("snapshots for 100 clients", (host) => {
+      host.call(100, 1, rawCall(Maintenance.method.snapshot, {}));
+    }),
+  ];
+}
+
+function flood(name: string, begin: (host: GreedyHost) => void): DearRequest {
+  return {
+    name: `unread: ${name}`,
+    async send(_client, url) {
+      const host = new GreedyHost(url);
+      begin(host);
+      await sleep(FLOOD_MS);
+      host.leave();
+      return "hung up";
+    },
+  };
+}
+
+function watchersCancelled(): readonly RawCall[] {
+  const ids = Array.from({ length: WATCHERS }, (_, at) => BigInt(at + 1));
+  const { watch } = Watch.method;
+  const key = bytes("watched");
+  return [
+    ...ids.map((watchId) => rawCall(watch, { requestUnion: { case: "createRequest", value: { key, watchId } } })),
+    ...ids.map((watchId) => rawCall(watch, { requestUnion: { case: "cancelRequest", value: { watchId } } })),
+  ];
+}
+
+function onOneStream(requests: readonly RawCall[]): Uint8Array {
+  const body = Buffer.concat(requests.map((request) => request.body));
+  const frames = [GREETING, frame(FRAME.headers, END_HEADERS, 1, callHeaders(requests[0]?.path ?? ""))];
+  for (let at = 0; at < body.length; at += MAX_FRAME_BYTES)
+    frames.push(frame(FRAME.data, 0, 1, body.subarray(at, at + MAX_FRAME_BYTES)));
+  return Buffer.concat(frames);
+}
+
+function resetCalls(count: number): Uint8Array {
+  const { path, body } = rawCall(KV.method.put, { key: bytes("reset") });
+  const headers = callHeaders(path);
+  const frames: Uint8Array[] = [GREETING];
+  for (let id = 1; id < 2 * count; id += 2) {
+    frames.push(frame(FRAME.headers, END_HEADERS, id, headers), frame(FRAME.data, END_STREAM, id, body));
+    frames.push(frame(FRAME.reset, 0, id, Uint8Array.of(0, 0, 0, 8)));
+  }
+  return Buffer.concat(frames);
+}
