@@ -23,6 +23,8 @@ import { varintSize, WireWriter } from "../proto/wire.ts";
 const SLICE_RECORDS = 2000;
 /** Fewer records are garbage before they grow old. */
 const LEAST_SHEET_RECORDS = 256;
+/** From so many on, an object for each would lengthen the pauses of the collector, also where memory holds them all. */
+const ALWAYS_SHEET_RECORDS = 8192;
 const SAMPLED_RECORDS = 8;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
@@ -104,7 +106,7 @@ export function* answerRange(
 ): Fetching<RangeAnswer> {
   const bytes = recordBytes(needs);
   if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
-  if (!frame.strip && !frame.arrange && isMuchToFetch(cache, needs)) {
+  if (!frame.strip && !frame.arrange && wantsSheet(cache, needs)) {
     const sheet = new RecordSheet(TAG.kvs, needs);
     for (const batch of batchesOf(cache, needs, allowance)) yield* sheet.add(yield* batch);
     return new RangeAnswer(frame, sheet);
@@ -113,9 +115,10 @@ export function* answerRange(
   return new RangeAnswer(frame, frame.arrange ? yield* frame.arrange(records) : records);
 }
 
-/** Judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */
-function isMuchToFetch(cache: RecordCache, needs: RangePlan["needs"]): boolean {
+/** Whether much has to be fetched is judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */
+function wantsSheet(cache: RecordCache, needs: RangePlan["needs"]): boolean {
   if (needs.length < LEAST_SHEET_RECORDS) return false;
+  if (needs.length >= ALWAYS_SHEET_RECORDS) return true;
   const step = Math.ceil(needs.length / SAMPLED_RECORDS);
   for (let at = needs.length - 1; at >= 0; at -= step) if (!cache.peek(must(needs[at]))) return true;
   return false;
