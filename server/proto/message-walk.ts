@@ -10,6 +10,7 @@ const MAX_PARTS = 200_000;
 /** An older way to put fields into fields, of which the API makes no use. */
 const GROUP_START = 3;
 const GROUP_END = 4;
+const MAX_TAG = 0xffff_ffff;
 /** The decoder goes no deeper than the nesting of transactions that is let through. */
 const MAX_DEPTH = 1000;
 
@@ -36,7 +37,7 @@ export function decodedBytes(type: DescMessage, bytes: Uint8Array): number {
   return bytes.length + walk.parts * PART_BYTES;
 }
 
-/** Throws a WireError for a known field with a wire type that is not its own. What else is malformed is the decoder's affair. */
+/** Throws a WireError for a known field with a wire type that is not its own, and for a tag or a length that cannot be. What else is malformed is the decoder's affair. */
 export function outlineOf(type: DescMessage, bytes: Uint8Array): MessageOutline {
   const walk = new MessageWalk(bytes);
   walk.within(type, bytes.length, 0);
@@ -59,7 +60,7 @@ class MessageWalk {
     let unionTagAt: number | undefined;
     while (this.#at < to && this.parts <= MAX_PARTS) {
       const tagAt = this.#at;
-      const tag = this.#varint();
+      const tag = this.#tag();
       const wireType = tag % 8;
       const known = fields.get(Math.floor(tag / 8));
       if (known && wireType !== known.wireType && !(known.isPackable && wireType === WireType.Bytes))
@@ -69,7 +70,7 @@ class MessageWalk {
         if (unionTagAt !== undefined) this.replacedTags.push(unionTagAt);
         unionTagAt = tagAt;
       }
-      if (wireType === WireType.Bytes) this.#value(known?.field, this.#varint(), depth + 1);
+      if (wireType === WireType.Bytes) this.#value(known?.field, this.#length(to), depth + 1);
       else if (wireType === GROUP_START) this.#group(to);
       else this.#number(wireType);
     }
@@ -78,11 +79,11 @@ class MessageWalk {
   /** Passes over a group: what is in it are no fields of the message. */
   #group(to: number): void {
     for (let depth = 1; depth > 0 && this.#at < to && this.parts <= MAX_PARTS;) {
-      const wireType = this.#varint() % 8;
+      const wireType = this.#tag() % 8;
       this.parts++;
       if (wireType === GROUP_START) depth++;
       else if (wireType === GROUP_END) depth--;
-      else if (wireType === WireType.Bytes) this.#at += this.#varint();
+      else if (wireType === WireType.Bytes) this.#value(undefined, this.#length(to), 0);
       else this.#number(wireType);
     }
   }
@@ -97,9 +98,22 @@ class MessageWalk {
     const end = this.#at + length;
     if (field?.message && depth < MAX_DEPTH) {
       if (field.fieldKind !== "list") this.parts++;
-      this.within(field.message, Math.min(end, this.#bytes.length), depth);
+      this.within(field.message, end, depth);
     } else if (field?.fieldKind === "list" && field.listKind !== "message" && field.packed) this.parts += length;
     this.#at = end;
+  }
+
+  /** The decoder keeps the lower 32 bits of a tag or a length, and would go another way than this walk. */
+  #tag(): number {
+    const tag = this.#varint();
+    if (!(tag <= MAX_TAG)) throw new WireError("illegal tag");
+    return tag;
+  }
+
+  #length(to: number): number {
+    const length = this.#varint();
+    if (!(this.#at + length <= to)) throw new WireError("unexpected EOF");
+    return length;
   }
 
   #varint(): number {

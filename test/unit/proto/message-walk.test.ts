@@ -7,6 +7,7 @@ import {
   type TxnRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { hasTooManyParts } from "../../../server/proto/message-walk.ts";
+import { WireError } from "../../../server/proto/wire-error.ts";
 
 /** As many as a request has room for. */
 const repeated = (...field: readonly number[]): Uint8Array =>
@@ -41,8 +42,22 @@ test.each([
   expect(hasTooManyParts(TxnRequestSchema, toBinary(TxnRequestSchema, request))).toBe(false);
 });
 
-test("what ends in its middle, or goes deeper than the decoder, is left to the decoder", () => {
-  const cut = repeated(0x0a, 0).subarray(0, 300_001);
-  expect(hasTooManyParts(TxnRequestSchema, cut)).toBe(false);
-  expect(hasTooManyParts(TxnRequestSchema, repeated(0x12, 0xff, 0xff, 0x7f, 0x22, 0xff, 0xff, 0x7f))).toBe(false);
+test("a group that hides its end in a text does not hide what follows it", () => {
+  const group = Buffer.from("7b0a017c08017c", "hex");
+  expect(hasTooManyParts(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0)]))).toBe(true);
+  expect(hasTooManyParts(TxnRequestSchema, Buffer.concat([group, repeated(0x0a, 0).subarray(0, 300_000)]))).toBe(false);
+});
+
+test.each([
+  ["a length of 2^32", "7a8080808010"],
+  ["the same in a group", "7b7a80808080107c"],
+  ["a length beyond the message around it", "12027a7f"],
+  ["a tag beyond 32 bits", "8a8080801000"],
+])("%s, which the decoder might read otherwise, is refused", (_, hex) => {
+  const bytes = Buffer.concat([Buffer.from(hex, "hex"), repeated(0x0a, 0)]);
+  expect(() => hasTooManyParts(TxnRequestSchema, bytes)).toThrow(WireError);
+});
+
+test("what ends in its middle is left to the decoder", () => {
+  expect(hasTooManyParts(TxnRequestSchema, repeated(0x0a, 0).subarray(0, 300_001))).toBe(false);
 });
