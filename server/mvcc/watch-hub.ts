@@ -24,6 +24,8 @@ export const MAX_EVENTS_AT_ONCE = 1000;
 const MAX_DELIVERIES_AT_ONCE = 10_000;
 /** Events that are handed over, or passed by, between two looks at the clock. */
 const SLICE_WORK = 1000;
+/** Places in the lists of one revision, for all ranges together. Who wants more than one beyond that reads history. */
+const MAX_LISTED = 1_000_000;
 
 type Group = Set<Watcher>;
 
@@ -92,7 +94,8 @@ export class WatchHub {
   /** The same with pauses, for a revision of any size. No other revision may come meanwhile. */
   *notifyInSlices(changes: readonly KeyChange[], revision: Revision): Slices<void> {
     this.#isNotifying = true;
-    const wanted = new Map<Group, Event[]>();
+    const wanted = new Map<Group, Event[] | "too many">();
+    let listed = 0;
     let work = 0;
     for (const change of changes) {
       let event: Event | undefined;
@@ -100,7 +103,10 @@ export class WatchHub {
         event ??= eventOf(change);
         const theirs = wanted.get(group);
         if (!theirs) wanted.set(group, [event]);
-        else if (theirs.length <= MAX_EVENTS_AT_ONCE) theirs.push(event);
+        else if (theirs !== "too many") {
+          if (theirs.length < MAX_EVENTS_AT_ONCE && listed++ < MAX_LISTED) theirs.push(event);
+          else wanted.set(group, "too many");
+        }
         work += keyUnits(change.name.length);
       });
       work += keyUnits(change.name.length);
@@ -109,11 +115,11 @@ export class WatchHub {
       yield;
     }
     for (const [group, theirs] of wanted) {
-      const chosen = new ChosenEvents(theirs);
+      const chosen = theirs === "too many" ? undefined : new ChosenEvents(theirs);
       // Without those who left during a pause; who came then has seen this revision.
       for (const watcher of group) {
         if (revision >= watcher.minRevision) handOver(watcher, chosen, revision);
-        work += 1 + theirs.length;
+        work += 1 + (chosen?.all.length ?? 0);
         if (work < SLICE_WORK) continue;
         work = 0;
         yield;
@@ -151,8 +157,8 @@ export class WatchHub {
   }
 }
 
-function handOver(watcher: Watcher, chosen: ChosenEvents, revision: Revision): void {
-  if (chosen.all.length > MAX_EVENTS_AT_ONCE) {
+function handOver(watcher: Watcher, chosen: ChosenEvents | undefined, revision: Revision): void {
+  if (!chosen) {
     watcher.readLater(revision);
     return;
   }

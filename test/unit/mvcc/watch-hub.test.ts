@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { atOnce } from "../../../server/base/slices.ts";
 import { Event_EventType } from "../../../server/proto/gen/kv_pb.js";
 import type { Event } from "../../../server/proto/gen/kv_pb.js";
 import type { KeyChange } from "../../../server/mvcc/events.ts";
@@ -179,4 +180,19 @@ test("a few long keys and a few watchers are much work, in many slices", () => {
   const changes = Array.from({ length: 20 }, (_, at) => deletion(String(at).padStart(100_000, "k")));
   expect(hub.isMuch(changes)).toBe(true);
   expect([...hub.notifyInSlices(changes, 3)].length).toBeGreaterThanOrEqual(changes.length);
+});
+
+test("thousands of ranges over the same keys are not given a list each", () => {
+  const hub = new WatchHub();
+  const watchers = Array.from({ length: 2000 }, (_, at) => watcher(`a${String(at)}`, "z"));
+  const late = watcher("k999", "");
+  for (const each of [...watchers, late]) hub.add(each);
+  atOnce(
+    hub.notifyInSlices(
+      Array.from({ length: 1000 }, (_, at) => deletion(`k${String(at)}`)),
+      3,
+    ),
+  );
+  expect(new Set(watchers.map(({ seen }) => seen.join()))).toEqual(new Set(["3:later"]));
+  expect(late.seen).toEqual(["3:-k999"]);
 });
