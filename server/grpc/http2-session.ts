@@ -6,6 +6,7 @@ import { CallAccount } from "../rpc/call-account.ts";
 import type { ClientMemory } from "../rpc/client-memory.ts";
 import type { ConnectionAccount } from "../rpc/connection-account.ts";
 import { after } from "../timers/after.ts";
+import { InputTurns, SHARE_MS, type InputOwner } from "./input-turns.ts";
 import type { Session, SessionParts } from "./session.ts";
 
 /** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
@@ -20,14 +21,17 @@ const GOODBYE_MS = 1000;
 /** How long it may take to read that answer. */
 const LAST_ANSWER_MS = 30_000;
 
+const turns = new InputTurns();
+
 /**
  * Joins an HTTP/2 connection to its socket. What all requests have to say in one turn of the event loop leaves in one write;
  * a socket that takes nothing more slows down whoever answers, and in the end the client itself.
  */
-export class Http2Session<Owner> implements Session<Owner> {
+export class Http2Session<Owner> implements Session<Owner>, InputOwner {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
   readonly givesBack = true;
+  isDear = false;
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
@@ -35,6 +39,8 @@ export class Http2Session<Owner> implements Session<Owner> {
   #isLateFlushComing = false;
   /** There is input left that `advance` has not come to. */
   #isBehind = false;
+  /** For its turn among all connections. */
+  #isWaiting = false;
   #isHeld = false;
   #isEnding = false;
 
@@ -102,17 +108,38 @@ export class Http2Session<Owner> implements Session<Owner> {
     this.#advance();
   }
 
-  #advance(): void {
-    const isBehind = this.#isHeld || this.#connection.advance(performance.now(), MAX_EVENTS_A_TURN);
+  readNow(): void {
+    this.#isWaiting = false;
+    if (!this.socket.destroyed && !this.#isEnding) this.#guarded(() => this.#advance(true));
+  }
+
+  #advance(isItsTurn = false): void {
+    const nowMs = performance.now();
+    if (!this.#isWaiting && !isItsTurn && !turns.hasRoom(nowMs)) {
+      this.#isWaiting = true;
+      turns.wait(this);
+    }
+    const isStopped = this.#isHeld || this.#isWaiting;
+    const isBehind = isStopped || this.#readShare(nowMs);
     this.#count();
     if (isBehind !== this.#isBehind) {
       this.#isBehind = isBehind;
       if (isBehind) this.socket.pause();
       else this.socket.resume();
     }
-    if ((isBehind && !this.#isHeld) || this.#connection.isOver) this.flushSoon();
+    if ((isBehind && !isStopped) || this.#connection.isOver) this.flushSoon();
     else if (this.#connection.canOutputWait) this.#flushLater();
     else if (this.#connection.hasOutput) this.flushSoon();
+  }
+
+  /** True: input is left. */
+  #readShare(startMs: number): boolean {
+    this.isDear = false;
+    for (let events = 0; events < MAX_EVENTS_A_TURN && !this.isDear; events++) {
+      if (!this.#connection.advance(startMs, 1)) return false;
+      this.isDear = performance.now() - startMs >= SHARE_MS;
+    }
+    return true;
   }
 
   /** The timer is not cancelled when an answer comes first, which is the rule: that would cost as much as it saves. */

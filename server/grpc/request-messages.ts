@@ -1,5 +1,4 @@
 import type { CallMemory } from "../base/call-memory.ts";
-import { Fifo } from "../base/fifo.ts";
 import { messageOf } from "../base/message-of.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -21,20 +20,6 @@ export const LARGE_BYTES = 64 * 1024;
 /** What a message takes besides its bytes while it waits. */
 export const MESSAGE_BYTES = 256;
 
-/** Messages that may come into one turn of the event loop behind others in the same frame, of all calls: a frame holds up to 3000. */
-const MAX_CROWDED = 512;
-/** Parts up to this size never wait for those of others: a renewal of a lease is one. */
-const SMALL_PART_BYTES = 128;
-
-let crowded = 0;
-
-/** A part of a body as it came. */
-interface Part {
-  readonly bytes: Uint8Array;
-  readonly isEnd: boolean;
-  readonly onTaken: () => void;
-}
-
 /** The messages in a call's body, one after the other, compressed ones unpacked. */
 export class RequestMessages {
   readonly #encoding: string;
@@ -47,10 +32,6 @@ export class RequestMessages {
   #stopWaiting: (() => void) | undefined;
   /** What comes after an error cannot be told apart into messages. */
   #isBroken = false;
-  /** Parts that have met a crowded turn. */
-  #waiting: Fifo<Part> | undefined;
-  /** In the part at hand. */
-  #found = 0;
 
   /** `encoding`: the header `grpc-encoding`. */
   constructor(encoding: string | undefined, maxBytes: number, events: MessageEvents) {
@@ -64,33 +45,6 @@ export class RequestMessages {
   push(bytes: Uint8Array, isEnd: boolean, onTaken: () => void): void {
     if (this.#isBroken) return;
     this.#events.memory.keep(bytes.length);
-    const part = { bytes, isEnd, onTaken };
-    if (!this.#waiting && (crowded < MAX_CROWDED || bytes.length <= SMALL_PART_BYTES)) return this.#read(part);
-    this.#events.memory.keep(MESSAGE_BYTES);
-    if (!this.#waiting) void this.#readLater((this.#waiting = new Fifo()));
-    this.#waiting.push(part);
-  }
-
-  /** The call is over. Nobody counts its messages any more, so they must not stay to wait for their turns. */
-  close(): void {
-    this.#hasEnded = true;
-    this.#waiting?.clear();
-    this.#stopWaiting?.();
-  }
-
-  async #readLater(waiting: Fifo<Part>): Promise<void> {
-    do {
-      await roomInTurn();
-      for (let part = waiting.take(); part; part = crowded < MAX_CROWDED ? waiting.take() : undefined) {
-        this.#events.memory.keep(-MESSAGE_BYTES);
-        if (!this.#isBroken) this.#read(part);
-      }
-    } while (waiting.length > 0);
-    this.#waiting = undefined;
-  }
-
-  #read({ bytes, isEnd, onTaken }: Part): void {
-    this.#found = 0;
     try {
       this.#reader.read(bytes, this.#onMessage);
     } catch (error) {
@@ -105,6 +59,12 @@ export class RequestMessages {
     this.#tell(() => this.#end(cut));
   }
 
+  /** The call is over. Nobody counts its messages any more, so they must not stay to wait for their turns. */
+  close(): void {
+    this.#hasEnded = true;
+    this.#stopWaiting?.();
+  }
+
   #turn(): Promise<void> {
     return new Promise((resolve) => {
       this.#stopWaiting = resolve;
@@ -113,7 +73,6 @@ export class RequestMessages {
   }
 
   readonly #onMessage = (message: Uint8Array, isCompressed: boolean): void => {
-    if (this.#found++ > 0 && crowded++ === 0) setImmediate(() => (crowded = 0));
     this.#events.memory.keep(MESSAGE_BYTES);
     if (!isCompressed && message.length < LARGE_BYTES) {
       this.#tell(() => this.#handOver(message, message.length));

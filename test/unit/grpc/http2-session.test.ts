@@ -2,19 +2,24 @@ import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Http2Session, PING_PATIENCE_MS } from "../../../server/grpc/http2-session.ts";
+import { SHARE_MS, TURN_MS } from "../../../server/grpc/input-turns.ts";
 import type { SessionParts } from "../../../server/grpc/session.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
 
 const PING = frame(FRAME.ping, 0, 0, new Uint8Array(8));
-const REQUEST = frame(FRAME.headers, END_HEADERS | END_STREAM, 1, callHeaders("/a"));
+const request = (at: number) => frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * at + 1, callHeaders("/a"));
 const ANSWER_BYTES = 9;
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+afterEach(() => {
+  // The turn that all sessions share has to end.
+  vi.runAllTimers();
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
 
-/** A session with one request under way; `writes` has the length of each write since then. */
-function busySession() {
+function newSession() {
   const writes: number[] = [];
   const socket = Object.assign(new PassThrough(), { write: ({ length }: Uint8Array) => writes.push(length) > 0 });
   const events = new ConnectionWithoutSocket();
@@ -26,12 +31,18 @@ function busySession() {
     guarded: (task) => task(),
     accounts: accounts as unknown as SessionParts<string>["accounts"],
   });
+  return { writes, socket, events, session };
+}
+
+/** A session with one request under way; `writes` has the length of each write since then. */
+function busySession() {
+  const { writes, socket, events, session } = newSession();
   const receive = (bytes: Uint8Array): void => {
     socket.emit("data", bytes);
     vi.advanceTimersByTime(1);
   };
   receive(GREETING);
-  receive(REQUEST);
+  receive(request(0));
   writes.length = 0;
   const answer = (): void => {
     session.streams.end(events.streams.get(1)!, []);
@@ -63,4 +74,42 @@ test("without a request a ping is answered at once", () => {
   answer();
   receive(PING);
   expect(writes).toEqual([ANSWER_BYTES, PING.length]);
+});
+
+/** Connections whose requests take so long each; `handled` has their names in the order in which that was. */
+function costlySessions() {
+  let nowMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  const handled: string[] = [];
+  const connect = (name: string, requests: number, costMs: number): void => {
+    const { socket, events } = newSession();
+    events.onEvent = () => {
+      nowMs += costMs;
+      handled.push(name);
+    };
+    socket.emit("data", Buffer.concat([GREETING, ...Array.from({ length: requests }, (_, at) => request(at))]));
+  };
+  return { handled, connect };
+}
+
+test("one connection has a share of a turn, and all together a part of it, however few their frames are", () => {
+  const { handled, connect } = costlySessions();
+  connect("first", 10, 1);
+  expect(handled).toHaveLength(SHARE_MS);
+  for (let at = 0; at < 50; at++) connect("other", 10, 1);
+  expect(handled.length).toBeLessThanOrEqual(TURN_MS + SHARE_MS);
+  vi.runAllTimers();
+  expect(handled).toHaveLength(510);
+});
+
+test("a cheap connection does not wait behind those that have used up their share, and none of these is left out", () => {
+  const { handled, connect } = costlySessions();
+  const names = Array.from({ length: 20 }, (_, at) => `dear ${String(at)}`);
+  for (const name of names) connect(name, 20, 10);
+  while (handled.length < 100) vi.advanceTimersToNextTimer();
+  const before = handled.length;
+  connect("cheap", 1, 0);
+  vi.runAllTimers();
+  expect(handled.indexOf("cheap") - before).toBeLessThan(4);
+  expect(new Set(handled.slice(50, 100))).toEqual(new Set(names));
 });
