@@ -1,3 +1,4 @@
+import { Fifo } from "../base/fifo.ts";
 import { NO_NODE, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogClient } from "../ports/log.ts";
@@ -57,6 +58,8 @@ export class ReadyLoop {
   #installing: Promise<void> | undefined;
   #hardState: HardState;
   #retry: Timer | undefined;
+  /** Those that raft has not been told of yet. */
+  readonly #appends = new Fifo<{ readonly message: Message; isWritten: boolean }>();
   /** As it was made known last. */
   #leader: NodeId = NO_NODE;
   /** What leaves with the next Ready, or when this turn ends: one write for each peer. */
@@ -175,14 +178,25 @@ export class ReadyLoop {
     if (snapshot) written = this.#startInstall(snapshot, message);
     else if (this.#installing) written = this.#installing.then(() => this.#write(message));
     else written = this.#write(message);
+    const append = { message, isWritten: false };
+    this.#appends.push(append);
     this.#lastAppend = written.then(
       () => {
-        if (!this.#isStopped) this.#appended(message);
+        append.isWritten = true;
+        this.#endAppends();
       },
       (error: unknown) => {
         this.#options.onFailure(error);
       },
     );
+  }
+
+  /** In raft's order: one that has waited for a snapshot hears of its write later than one that shares the same sync. */
+  #endAppends(): void {
+    for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
+      this.#appends.take();
+      this.#appended(first.message);
+    }
   }
 
   #startInstall(snapshot: Snapshot, message: Message): Promise<void> {

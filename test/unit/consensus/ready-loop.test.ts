@@ -305,6 +305,19 @@ describe("the ready loop", () => {
     expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 11]);
   });
 
+  test("an append that has waited for a snapshot comes into the log before a later one that shares its sync", async () => {
+    turn({ messages: [append({ snapshot: { data: undefined, metadata: { index: 10, term: 1, confState } } })] });
+    turn({ messages: [append({ entries: [entry(11)] })] });
+    installing.resolve();
+    await settle();
+    writes[0]?.done.resolve();
+    await settle();
+    turn({ messages: [append({ entries: [entry(12)] })] });
+    for (const { done } of writes.slice(1)) done.resolve();
+    await settle();
+    expect([log.firstIndex(), log.lastIndex()]).toEqual([11, 12]);
+  });
+
   test("a disk that fails ends the member: what depended on the write is never said", async () => {
     const full = new DiskError("write", "/data/member/wal/0.wal", Object.assign(new Error("full"), { code: "ENOSPC" }));
     turn({ messages: [append({ entries: [entry(1)], responses: [message({ type: MessageType.AppResp })] })] });
