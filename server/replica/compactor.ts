@@ -4,7 +4,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Hashing } from "./hashing.ts";
 import { NodeTallies } from "./node-tallies.ts";
-import { pause } from "../ports/pause.ts";
+import { nextTurn, pause } from "../ports/pause.ts";
 import type { Pins } from "./pins.ts";
 import type { Replica } from "../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
@@ -74,7 +74,8 @@ export class Compactor {
     const { replica, pins, turns, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
     const { machine } = replica;
-    // Reads that began before the compaction may still name rows that go.
+    // Reads that began before the compaction may still name rows that go. The answers to the entries just before it begin in this turn.
+    await nextTurn(clock);
     await pins.earlierReleased();
     if (replica.machine !== machine) {
       // A snapshot has taken its place meanwhile, and knows nothing of this compaction.

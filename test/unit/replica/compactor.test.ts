@@ -16,7 +16,7 @@ function machineAt(revision: number): TestMachine {
   return made;
 }
 
-test("a compaction that waits for a read is forgotten when a snapshot brings another state, compacted further", async () => {
+function setUp() {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
@@ -27,6 +27,31 @@ test("a compaction that waits for a read is forgotten when a snapshot brings ano
   const logger = { info: () => undefined } as never;
   const limits = { batchLimit: 1000, pauseMs: 1 };
   const compactor = new Compactor({ replica, flusher, pins, hashing, turns, clock, logger, ...limits, onFailure });
+  const runOn = async (): Promise<void> => {
+    for (let turn = 0; turn < 50; turn++) {
+      clock.advance(1);
+      await new Promise(setImmediate);
+    }
+  };
+  return { replica, pins, compactor, failures, runOn };
+}
+
+test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
+  const { replica, pins, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  mvcc.scheduleCompaction(50);
+  compactor.start();
+  await Promise.resolve();
+  const unpin = pins.pin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(1);
+  unpin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(0);
+});
+
+test("a compaction that waits for a read is forgotten when a snapshot brings another state, compacted further", async () => {
+  const { replica, pins, compactor, failures, runOn } = setUp();
   const unpin = pins.pin();
   replica.machine.mvcc.scheduleCompaction(50);
   compactor.start();
@@ -35,9 +60,6 @@ test("a compaction that waits for a read is forgotten when a snapshot brings ano
   further.compact(80);
   replica.machine = further.machine;
   unpin();
-  for (let turn = 0; turn < 50; turn++) {
-    clock.advance(1);
-    await new Promise(setImmediate);
-  }
+  await runOn();
   expect(failures).toEqual([]);
 });
