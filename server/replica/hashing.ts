@@ -49,10 +49,12 @@ export class Hashing {
     const unpin = pins.pin();
     try {
       const point = mvcc.hashPoint(revision);
-      return await this.#tallies.timed(this.#tallies.hash.revisionSeconds, () => this.hashAt(point, asker));
+      const hash = await this.#tallies.timed(this.#tallies.hash.revisionSeconds, () => this.hashAt(point, asker));
+      if (hash) return hash;
     } finally {
       unpin();
     }
+    return this.hashKv(revision, asker);
   }
 
   /** A compaction has been hashed, or never will be: whoever waits looks again. */
@@ -72,14 +74,16 @@ export class Hashing {
     });
   }
 
-  /** HashKV at a point whose rows the caller holds back from deletion. Fault: compacted. */
-  async hashAt(point: HashPoint, asker: Asker = MEMBER_ITSELF): Promise<HashKvResult> {
+  /** HashKV at a point whose rows the caller holds back from deletion. Undefined: a snapshot has replaced them. Fault: compacted. */
+  async hashAt(point: HashPoint, asker: Asker = MEMBER_ITSELF): Promise<HashKvResult | undefined> {
     const { replica, flusher, turns } = this.#options;
-    const keep = await turns.run(replica.machine.mvcc.keepSlices(point));
+    const { machine } = replica;
+    const keep = await turns.run(machine.mvcc.keepSlices(point));
     await flusher.flush();
     const { from } = bucketRange("key");
     const to = bucketRange("key", encodeRevision(point.revision + 1, 0, false)).from;
     return againIfCut(async () => {
+      if (replica.machine !== machine) return undefined;
       const hash = new HashKv({ ...point, keep });
       await this.#feed({ from, to }, asker, (key, value) => {
         hash.row(key, value);

@@ -60,3 +60,20 @@ test("a hash whose scan is cut in the middle is computed again from the start", 
   await expect(hashing.hashKv(0, asker)).rejects.toThrow("canceled");
   await expect(hashing.hash(asker)).rejects.toThrow("canceled");
 });
+
+test("HashKV that a snapshot overtakes is that of the new state, not of its rows by the old one's index", async () => {
+  const [before, after] = [new TestMachine(), new TestMachine()];
+  for (const member of [before, after]) for (let i = 0; i < 10; i++) member.put("k", String(i));
+  after.compact(10);
+  const clock = new ManualClock();
+  const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const replica = { machine: before.machine, store: new MemoryStore(), storeFolder: "", confState };
+  const flusher = new StoreFlusher(replica, clock, () => undefined);
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), turns: new Turns(clock) });
+  const installed = flusher.whileStopped(async () => {
+    await turn();
+    Object.assign(replica, { machine: after.machine, store: new MemoryStore() });
+  });
+  await expect(hashing.hashKv(5)).rejects.toThrow("compacted");
+  await installed;
+});
