@@ -3,6 +3,7 @@ import { checkLeaseReadable, checkLeaseWritable } from "../apply/key-permissions
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { LeaseId } from "../base/ids.ts";
+import type { Slices } from "../base/slices.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { Node } from "../node/node.ts";
 import {
@@ -42,7 +43,7 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
       refuseOnLearner(node);
       const caller = await access.requireCaller(call);
       const { revision } = node.machine.auth;
-      if (request.keys) checkLeaseReadable(node.machine, caller, request.ID);
+      if (request.keys) await node.read(checkWhole(node, checkLeaseReadable, caller, request.ID), call);
       const unknown = { header: headerOf(node), ID: request.ID, TTL: -1n };
       try {
         const { ttl, grantedTtl, keys } = await node.leases.timeToLive(request.ID, request.keys, call);
@@ -67,7 +68,7 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
 function* leasesFor(node: Node, caller: Caller): Fetching<LeasesAnswer> {
   const ids: LeaseId[] = [];
   for (const { id } of yield* node.machine.lessor.list()) {
-    checkLeaseReadable(node.machine, caller, id);
+    yield* checkWhole(node, checkLeaseReadable, caller, id);
     ids.push(id);
     if (ids.length % SLICE_LEASES === 0) yield;
   }
@@ -87,7 +88,8 @@ async function keepAlive(
     let ttl = 0;
     // Of before the renewal: a lease that is gone at a revision was not renewed after it.
     const header = headerOf(node);
-    if (access.isEnabled) checkLeaseWritable(node.machine, await access.requireCaller(call), ID);
+    if (access.isEnabled)
+      await node.read(checkWhole(node, checkLeaseWritable, await access.requireCaller(call), ID), call);
     try {
       ttl = await node.leases.renew(ID, call);
     } catch (error) {
@@ -96,6 +98,12 @@ async function keepAlive(
     const response = create(LeaseKeepAliveResponseSchema, { header, ID, TTL: BigInt(ttl) });
     if (!call.send(response)) await call.drained();
   }
+}
+
+/** Checks a caller's right to a lease's keys, but not to those of a large write that is half done. */
+function* checkWhole(node: Node, check: typeof checkLeaseReadable, caller: Caller, id: LeaseId): Slices<void> {
+  while (node.machine.lessor.isChanging) yield;
+  check(node.machine, caller, id);
 }
 
 function isUnknownLease(error: unknown): boolean {
