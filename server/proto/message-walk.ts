@@ -37,7 +37,10 @@ export function decodedBytes(type: DescMessage, bytes: Uint8Array): number {
   return bytes.length + walk.parts * PART_BYTES;
 }
 
-/** Throws a WireError for a known field with a wire type that is not its own, and for a tag or a length that cannot be. What else is malformed is the decoder's affair. */
+/**
+ * Throws a WireError for a known field with a wire type that is not its own, a tag that cannot be, and a field that goes beyond its
+ * message. What else is malformed is the decoder's affair.
+ */
 export function outlineOf(type: DescMessage, bytes: Uint8Array): MessageOutline {
   const walk = new MessageWalk(bytes);
   walk.within(type, bytes.length, 0);
@@ -74,11 +77,13 @@ class MessageWalk {
       else if (wireType === GROUP_START) this.#group(to);
       else this.#number(wireType);
     }
+    if (this.#at > to) throw cutShort();
   }
 
   /** Passes over a group: what is in it are no fields of the message. */
   #group(to: number): void {
-    for (let depth = 1; depth > 0 && this.#at < to && this.parts <= MAX_PARTS;) {
+    for (let depth = 1; depth > 0 && this.parts <= MAX_PARTS;) {
+      if (this.#at >= to) throw cutShort();
       const wireType = this.#tag() % 8;
       this.parts++;
       if (wireType === GROUP_START) depth++;
@@ -99,7 +104,11 @@ class MessageWalk {
     if (field?.message && depth < MAX_DEPTH) {
       if (field.fieldKind !== "list") this.parts++;
       this.within(field.message, end, depth);
-    } else if (field?.fieldKind === "list" && field.listKind !== "message" && field.packed) this.parts += length;
+    } else if (field?.fieldKind === "list" && knownField(field).isPackable) {
+      // All such lists of the API are of varints.
+      if (length > 0 && (this.#bytes[end - 1] ?? 0) >= 0x80) throw cutShort();
+      this.parts += length;
+    }
     this.#at = end;
   }
 
@@ -112,7 +121,7 @@ class MessageWalk {
 
   #length(to: number): number {
     const length = this.#varint();
-    if (!(this.#at + length <= to)) throw new WireError("unexpected EOF");
+    if (!(this.#at + length <= to)) throw cutShort();
     return length;
   }
 
@@ -125,6 +134,11 @@ class MessageWalk {
     }
     return value;
   }
+}
+
+/** The decoder would go on from where the field ends, beyond its message, and meet other fields than the walk. */
+function cutShort(): WireError {
+  return new WireError("unexpected EOF");
 }
 
 interface KnownField {

@@ -1,4 +1,5 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, toBinary, type DescMessage } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   RangeRequestSchema,
@@ -6,7 +7,8 @@ import {
   WatchRequestSchema,
   type TxnRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { hasTooManyParts } from "../../../server/proto/message-walk.ts";
+import { decodeRequest } from "../../../server/proto/decode-request.ts";
+import { decodedBytes, hasTooManyParts } from "../../../server/proto/message-walk.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 
 /** As many as a request has room for. */
@@ -53,11 +55,69 @@ test.each([
   ["the same in a group", "7b7a80808080107c"],
   ["a length beyond the message around it", "12027a7f"],
   ["a tag beyond 32 bits", "8a8080801000"],
+  ["a number that goes beyond its message", "0a017d"],
+  ["a group that does not end in its message", "0a017b"],
 ])("%s, which the decoder might read otherwise, is refused", (_, hex) => {
   const bytes = Buffer.concat([Buffer.from(hex, "hex"), repeated(0x0a, 0)]);
   expect(() => hasTooManyParts(TxnRequestSchema, bytes)).toThrow(WireError);
 });
 
-test("what ends in its middle is left to the decoder", () => {
-  expect(hasTooManyParts(TxnRequestSchema, repeated(0x0a, 0).subarray(0, 300_001))).toBe(false);
+/** Messages within a message, elements of lists and unknown fields. */
+function partsOf(value: unknown): number {
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return 0;
+  const inner = Object.entries(value).reduce((sum, [name, each]) => {
+    if (!Array.isArray(each)) return sum + partsOf(each);
+    const elements = each.map((element) => (name === "$unknown" ? 1 : Math.max(1, partsOf(element))));
+    return elements.reduce((all, parts) => all + parts, sum);
+  }, 0);
+  return inner + ("$typeName" in value ? 1 : 0);
+}
+
+const field = (content: fc.Arbitrary<number[]>) =>
+  fc.tuple(fc.constantFrom(0x0a, 0x12, 0x22, 0x2a, 0x7a), content).map(([tag, bytes]) => [tag, bytes.length, ...bytes]);
+const many = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLength: 3 }).map((parts) => parts.flat());
+
+test.each([
+  ["transaction", TxnRequestSchema],
+  ["watch request", WatchRequestSchema],
+])("whatever a %s is made of, the decoder makes no more parts than the walk has counted", (_, type) => {
+  const byte = fc.constantFrom(
+    0,
+    1,
+    2,
+    3,
+    4,
+    6,
+    0x0a,
+    0x12,
+    0x22,
+    0x28,
+    0x2a,
+    0x78,
+    0x79,
+    0x7a,
+    0x7b,
+    0x7c,
+    0x7d,
+    0x80,
+  );
+  const loose = fc.array(byte, { maxLength: 3 });
+  const leaf = fc.oneof(loose, fc.constant<number[]>([0x78, 1, 0x78, 1, 0x78, 1]));
+  const message = many(fc.oneof(loose, field(many(fc.oneof(leaf, field(many(leaf)))))));
+  let decoded = 0;
+  fc.assert(
+    fc.property(message, (numbers) => {
+      const bytes = Uint8Array.from(numbers);
+      let parts: number;
+      try {
+        parts = partsOf(decodeRequest<DescMessage>(type, bytes)) - 1;
+      } catch {
+        return;
+      }
+      decoded++;
+      expect(decodedBytes(type, bytes)).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
+    }),
+    { numRuns: 20_000 },
+  );
+  expect(decoded).toBeGreaterThan(1000);
 });
