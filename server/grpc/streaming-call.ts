@@ -19,6 +19,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   readonly #messages: RequestMessages;
   /** What each of the requests takes. */
   readonly #costs = new Fifo<{ readonly bytes: number }>();
+  /** A loop over the requests holds on to the last one while it waits for the next. */
+  #lastCost = 0;
   /** Bytes that the client may send again once the requests that wait have been read. */
   #heldBack = 0;
   #isHoldingBack = false;
@@ -29,7 +31,10 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     super(calling, STREAM_BYTES);
     this.method = method;
     this.requests = new RequestQueue({
-      onRead: () => this.memory.keep(-(this.#costs.take()?.bytes ?? 0)),
+      onRead: () => {
+        this.memory.keep(0 - this.#lastCost);
+        this.#lastCost = this.#costs.take()?.bytes ?? 0;
+      },
       pause: () => {
         this.#isHoldingBack = true;
       },

@@ -95,6 +95,15 @@ export const CANNOT_WAIT: Ways = {
     const message = Buffer.concat([body.subarray(5), Buffer.alloc(16_000, "7800", "hex")]);
     host.call(1, 900, { path, body: Buffer.concat([prefixOf(message.length), message]) });
   },
+  async "idle streams that had one request of many parts"(host) {
+    const message = Buffer.alloc(60_000, "7800", "hex");
+    const body = Buffer.concat([prefixOf(message.length), message]);
+    // One after the other: each has been handled before the next comes.
+    for (let stream = 0; stream < 30; stream++) {
+      host.call(1, 1, { path: rawCall(Lease.method.leaseKeepAlive, {}).path, body });
+      await sleep(100);
+    }
+  },
   "streams without end"(host) {
     host.call(10, 25_000, { path: WATCH.path, body: new Uint8Array() });
   },

@@ -338,6 +338,10 @@ test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %
   const request = create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key } } });
   for (let i = 0; i < 10; i++) watching.write(framed(toBinary(WatchRequestSchema, request)));
   await expect.poll(() => read).toBe(10);
+  // The handler's loop still has the last one.
+  expect(totals.heldBytes).toBeGreaterThan(key.length);
+  watching.write(framed(new Uint8Array()));
+  await expect.poll(() => read).toBe(11);
   expect(totals.heldBytes).toBeLessThan(14_000);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
