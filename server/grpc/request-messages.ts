@@ -17,6 +17,9 @@ export interface MessageEvents {
 /** Messages from this size on may take a while to decode, and have turns of their own. */
 export const LARGE_BYTES = 64 * 1024;
 
+/** Bytes of messages that have had to wait and are handed over in one turn. */
+const SLICE_BYTES = 8 * 1024;
+
 /** What a message takes besides its bytes while it waits. */
 export const MESSAGE_BYTES = 256;
 
@@ -26,8 +29,9 @@ export class RequestMessages {
   readonly #maxBytes: number;
   readonly #events: MessageEvents;
   readonly #reader: MessageReader;
-  /** What is told in its order once something has had to wait; undefined: everything is told at once. */
+  /** What is told in its order while something has to wait; undefined: everything is told at once, within its connection's share. */
   #order: Promise<void> | undefined;
+  #sliceBytes = 0;
   #hasEnded = false;
   #stopWaiting: (() => void) | undefined;
   /** What comes after an error cannot be told apart into messages. */
@@ -66,6 +70,7 @@ export class RequestMessages {
   }
 
   #turn(): Promise<void> {
+    this.#sliceBytes = 0;
     return new Promise((resolve) => {
       this.#stopWaiting = resolve;
       void roomInTurn().then(resolve);
@@ -74,18 +79,19 @@ export class RequestMessages {
 
   readonly #onMessage = (message: Uint8Array, isCompressed: boolean): void => {
     this.#events.memory.keep(MESSAGE_BYTES);
-    if (!isCompressed && message.length < LARGE_BYTES) {
-      this.#tell(() => this.#handOver(message, message.length));
+    if (!this.#order && !isCompressed && message.length < LARGE_BYTES) {
+      this.#handOver(message, message.length);
       return;
     }
     // One after the other: small messages may become large ones.
-    this.#order = (this.#order ?? Promise.resolve()).then(async () => {
+    this.#tellLater(async () => {
       const result = isCompressed ? await this.#unpack(message) : message;
       if (result instanceof RpcError) {
         this.#end(result);
         return;
       }
-      if (result && result.length >= LARGE_BYTES && !this.#hasEnded) await this.#turn();
+      this.#sliceBytes += PREFIX_BYTES + (result?.length ?? 0);
+      if (this.#sliceBytes >= SLICE_BYTES && !this.#hasEnded) await this.#turn();
       if (result && !this.#hasEnded) this.#handOver(result, message.length);
     });
   };
@@ -122,7 +128,15 @@ export class RequestMessages {
   }
 
   #tell(tell: () => void): void {
-    if (this.#order) this.#order = this.#order.then(tell);
+    if (this.#order) this.#tellLater(tell);
     else tell();
+  }
+
+  #tellLater(tell: () => void | Promise<void>): void {
+    const order = (this.#order ?? Promise.resolve()).then(async () => {
+      await tell();
+      if (this.#order === order) this.#order = undefined;
+    });
+    this.#order = order;
   }
 }
