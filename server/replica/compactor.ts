@@ -41,14 +41,7 @@ export class Compactor {
   start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    this.#run().then(
-      () => {
-        this.#isRunning = false;
-      },
-      (error: unknown) => {
-        this.#options.onFailure(error);
-      },
-    );
+    this.#run().catch(this.#options.onFailure);
   }
 
   /** Resolves when the rows below a compacted revision are gone. */
@@ -61,13 +54,23 @@ export class Compactor {
   }
 
   async #run(): Promise<void> {
-    const { replica } = this.#options;
+    const { replica, hashing } = this.#options;
     for (;;) {
       const [job] = replica.machine.mvcc.compactionJobs;
+      // Also where a snapshot has taken the place of the state, which knows nothing of the compactions that were due.
+      hashing.onCompactionHashed();
+      this.#tellFinished(job?.revision ?? Infinity);
       if (!job) break;
       await this.#compact(job);
     }
-    for (const waiter of this.#waiters.splice(0)) waiter.resolve();
+    this.#isRunning = false;
+  }
+
+  #tellFinished(next: Revision): void {
+    for (const waiter of this.#waiters.splice(0)) {
+      if (waiter.revision < next) waiter.resolve();
+      else this.#waiters.push(waiter);
+    }
   }
 
   async #compact(job: CompactionJob): Promise<void> {
@@ -77,11 +80,7 @@ export class Compactor {
     // Reads that began before the compaction may still name rows that go. The answers to the entries just before it begin in this turn.
     await nextTurn(clock);
     await pins.earlierReleased();
-    if (replica.machine !== machine) {
-      // A snapshot has taken its place meanwhile, and knows nothing of this compaction.
-      this.#options.hashing.onCompactionHashed();
-      return;
-    }
+    if (replica.machine !== machine) return;
     // What HashKV at exactly this revision gives from now on, with the compaction before this one.
     const point = { revision: job.revision, compactRevision: job.previousRevision };
     const hash = job.isResumed ? undefined : await this.#options.hashing.hashAt(point);

@@ -33,7 +33,7 @@ function setUp() {
       await new Promise(setImmediate);
     }
   };
-  return { replica, pins, compactor, failures, runOn };
+  return { replica, pins, hashing, compactor, failures, runOn };
 }
 
 test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
@@ -62,4 +62,35 @@ test("a compaction that waits for a read is forgotten when a snapshot brings ano
   unpin();
   await runOn();
   expect(failures).toEqual([]);
+});
+
+test("whoever waits for a compaction does not wait for later ones", async () => {
+  const { replica, pins, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
+  compactor.start();
+  const left = compactor.finished(30).then(() => {
+    pins.pin();
+    return mvcc.compactionJobs.map(({ revision }) => revision);
+  });
+  await runOn();
+  expect(await left).toEqual([60]);
+});
+
+test("HashKV that waits for a queued compaction goes on when a snapshot overtakes the one before", async () => {
+  const { replica, hashing, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
+  const further = machineAt(200);
+  further.compact(80);
+  const deleteRows = mvcc.deleteRows.bind(mvcc);
+  mvcc.deleteRows = (rows) => {
+    deleteRows(rows);
+    queueMicrotask(() => queueMicrotask(() => (replica.machine = further.machine)));
+  };
+  compactor.start();
+  let answer: unknown;
+  hashing.hashKv(60).catch((error: unknown) => (answer = error));
+  await runOn();
+  expect(answer).toMatchObject({ fault: "compacted" });
 });
