@@ -23,6 +23,9 @@ const SLICE_BYTES = 8 * 1024;
 /** What a message takes besides its bytes while it waits. */
 export const MESSAGE_BYTES = 256;
 
+/** And each step that waits in their order: a frame of one byte makes one. */
+const STEP_BYTES = 512;
+
 /** The messages in a call's body, one after the other, compressed ones unpacked. */
 export class RequestMessages {
   readonly #encoding: string;
@@ -133,7 +136,9 @@ export class RequestMessages {
   }
 
   #tellLater(tell: () => void | Promise<void>): void {
+    this.#events.memory.keep(STEP_BYTES);
     const order = (this.#order ?? Promise.resolve()).then(async () => {
+      this.#events.memory.keep(-STEP_BYTES);
       await tell();
       if (this.#order === order) this.#order = undefined;
     });

@@ -3,6 +3,17 @@ import { expect, test } from "vitest";
 import { LARGE_BYTES, RequestMessages } from "../../../server/grpc/request-messages.ts";
 import { framed } from "./framed.ts";
 
+test("frames of one byte behind a message that waits count for what they take", () => {
+  let keptBytes = 0;
+  const memory = { keep: (bytes: number) => (keptBytes += bytes) };
+  const messages = new RequestMessages(undefined, LARGE_BYTES, { memory, onMessage: () => {}, onEnd: () => {} });
+  const message = framed(new Uint8Array(LARGE_BYTES));
+  messages.push(message, false, () => undefined);
+  for (let at = 0; at < 1000; at++) messages.push(message.subarray(at, at + 1), false, () => undefined);
+  messages.close();
+  expect(keptBytes).toBeGreaterThan(LARGE_BYTES + 1000 * 300);
+});
+
 test("messages behind a large one keep their order and take turns; later ones are handed over at once again", async () => {
   const lengths: number[] = [];
   const messages = new RequestMessages(undefined, LARGE_BYTES, {
