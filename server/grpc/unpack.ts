@@ -21,7 +21,9 @@ export async function unpack(
   if (running < MAX_AT_ONCE) running++;
   else if (!(await getsTurn(givenUp))) return undefined;
   try {
-    return await unzip(message, { maxOutputLength: maxBytes });
+    const { buffer, byteOffset, length } = await unzip(message, { maxOutputLength: maxBytes });
+    // Not a Buffer, whose `slice` is no copy: who keeps a key would keep the whole message.
+    return new Uint8Array(buffer, byteOffset, length);
   } finally {
     // The place goes to the next one.
     const [next] = waiting;

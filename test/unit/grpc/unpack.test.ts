@@ -20,3 +20,8 @@ test("packed messages are unpacked two at a time, and not at all if nobody waits
     1000,
   ]);
 });
+
+test("a slice of an unpacked message does not keep the rest", async () => {
+  const message = await unpack(gzipSync(Buffer.alloc(100_000)), 100_000, new AbortController().signal);
+  expect(message?.slice(0, 1).buffer.byteLength).toBe(1);
+});
