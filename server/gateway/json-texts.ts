@@ -7,28 +7,23 @@ const JSON_OVERHEAD = 4;
 /** Pieces from this length on wait for their turn: hundreds of connections may bring megabytes each at once. */
 const WAITS_FROM = 4 * 1024;
 
-/** The JSON values in a text that arrives in pieces; each counts until the next is there, for loops hold on to it. Fault: one of them is too long. */
+/**
+ * The JSON values in a text that arrives in pieces. The most that was held at a time stays counted: loops hold on to their last piece
+ * and value, and a part of a string keeps all of it. Fault: one of them is too long.
+ */
 export async function* jsonTexts(
   pieces: AsyncIterable<string>,
   maxMessageBytes: number,
   memory: CallMemory,
 ): AsyncGenerator<string> {
   const values = new JsonValues(JSON_OVERHEAD * maxMessageBytes);
-  let heldLength = 0;
+  let counted = 0;
   for await (const piece of pieces) {
-    const kept = values.length + piece.length;
-    memory.keep(piece.length);
+    const more = Math.max(0, values.length + piece.length - counted);
+    counted += more;
+    memory.keep(more);
     if (piece.length >= WAITS_FROM) await roomInTurn();
-    let lastLength: number | undefined;
-    for (const text of values.push(piece)) {
-      lastLength = text.length;
-      yield text;
-    }
-    if (lastLength !== undefined) {
-      memory.keep(lastLength - heldLength);
-      heldLength = lastLength;
-    }
-    memory.keep(values.length - kept);
+    yield* values.push(piece);
   }
   const rest = values.rest();
   if (rest !== "") yield rest;

@@ -19,8 +19,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   readonly #messages: RequestMessages;
   /** What each of the requests takes. */
   readonly #costs = new Fifo<{ readonly bytes: number }>();
-  /** A loop over the requests holds on to the last one while it waits for the next. */
-  #lastCost = 0;
+  /** It stays counted: a loop over the requests holds on to the last one, and that may be a view on an earlier one's buffer. */
+  #largestCost = 0;
   /** Bytes that the client may send again once the requests that wait have been read. */
   #heldBack = 0;
   #isHoldingBack = false;
@@ -32,8 +32,9 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     this.method = method;
     this.requests = new RequestQueue({
       onRead: () => {
-        this.memory.keep(0 - this.#lastCost);
-        this.#lastCost = this.#costs.take()?.bytes ?? 0;
+        const bytes = this.#costs.take()?.bytes ?? 0;
+        this.memory.keep(0 - Math.min(bytes, this.#largestCost));
+        this.#largestCost = Math.max(bytes, this.#largestCost);
       },
       pause: () => {
         this.#isHoldingBack = true;

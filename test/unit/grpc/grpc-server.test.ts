@@ -338,14 +338,13 @@ test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %
   const request = create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: { key } } });
   for (let i = 0; i < 10; i++) watching.write(framed(toBinary(WatchRequestSchema, request)));
   await expect.poll(() => read).toBe(10);
-  // The handler's loop still has the last one.
-  expect(totals.heldBytes).toBeGreaterThan(key.length);
+  // The handler's loop still has one, and a small one may be a view on its buffer.
   watching.write(framed(new Uint8Array()));
   await expect.poll(() => read).toBe(11);
-  expect(totals.heldBytes).toBeLessThan(14_000);
+  expect(Math.floor(totals.heldBytes / key.length)).toBe(1);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
-  await expect.poll(() => totals.heldBytes).toBeGreaterThan(100_000);
+  await expect.poll(() => totals.heldBytes).toBeGreaterThan(300_000);
   const unread = call(session, "/etcdserverpb.KV/Put").end(put({ key }));
   await expect.poll(() => totals.answerBytes).toBeGreaterThan(200_000);
   for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
