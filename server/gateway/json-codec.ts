@@ -8,6 +8,8 @@ import { JsonThread, type JsonAsker } from "./json-thread.ts";
 
 /** Characters of JSON, or bytes of an answer, that are translated in this thread: it takes a few milliseconds. */
 const MAX_HERE = 16 * 1024;
+/** The same for its objects, each of which takes some microseconds. */
+const MAX_OBJECTS_HERE = 512;
 /** Bytes of an answer whose JSON, a third longer, still is a string to V8. */
 const MAX_AS_JSON = 384 * 1024 * 1024;
 /** From so many on they wait for their turn: many connections may bring theirs at once. */
@@ -23,8 +25,9 @@ export async function decodeRequest(
   asker?: JsonAsker,
   onDecoded?: (bytes: number) => void,
 ): Promise<unknown> {
-  if (text.length >= WAITS_FROM && text.length <= MAX_HERE) await roomInTurn();
-  const bytes = text.length <= MAX_HERE ? parse(input, text) : await parseElsewhere(input.typeName, text, asker);
+  const isHere = text.length <= MAX_HERE && text.split("{", MAX_OBJECTS_HERE + 1).length <= MAX_OBJECTS_HERE;
+  if (isHere && text.length >= WAITS_FROM) await roomInTurn();
+  const bytes = isHere ? parse(input, text) : await parseElsewhere(input.typeName, text, asker);
   if (bytes.length > maxBytes) {
     const sizes = `${String(bytes.length)} vs. ${String(maxBytes)}`;
     throw new RpcError(Code.RESOURCE_EXHAUSTED, `grpc: received message larger than max (${sizes})`);
