@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { plainBytes } from "../base/bytes.ts";
 import { giveBack } from "../base/lent-buffer.ts";
 import { Connection } from "../http2/connection.ts";
 import type { Streams } from "../http2/streams.ts";
@@ -104,7 +105,7 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
 
   #receive(chunk: Buffer): void {
     if (this.#isEnding) return;
-    this.#connection.receive(chunk);
+    this.#connection.receive(plainBytes(chunk));
     this.#advance();
   }
 

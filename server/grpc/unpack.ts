@@ -1,5 +1,6 @@
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
+import { plainBytes } from "../base/bytes.ts";
 
 /**
  * Messages that are unpacked at a time, whoever sent them. Each may become a thousand times as large as what came over the
@@ -21,9 +22,7 @@ export async function unpack(
   if (running < MAX_AT_ONCE) running++;
   else if (!(await getsTurn(givenUp))) return undefined;
   try {
-    const { buffer, byteOffset, length } = await unzip(message, { maxOutputLength: maxBytes });
-    // Not a Buffer, whose `slice` is no copy: who keeps a key would keep the whole message.
-    return new Uint8Array(buffer, byteOffset, length);
+    return plainBytes(await unzip(message, { maxOutputLength: maxBytes }));
   } finally {
     // The place goes to the next one.
     const [next] = waiting;

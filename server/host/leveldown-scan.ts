@@ -2,9 +2,9 @@ import type { LevelDownIterator } from "leveldown";
 import { ScanCutError } from "../backend/scan-cut-error.ts";
 import type { StoreRow, StoreScan } from "../backend/store.ts";
 import type { Gate } from "./gate.ts";
-import { asBytes } from "./leveldown-bytes.ts";
 import { settle } from "./leveldown-database.ts";
 import { collectYoungAfter } from "./young-collection.ts";
+import { plainBytes } from "../base/bytes.ts";
 
 export interface ScanOptions {
   readonly folder: string;
@@ -56,7 +56,7 @@ export class LeveldownScan implements StoreScan {
     iterator?.next((error, key, value) => {
       if (error) return done(error);
       if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, rows);
-      rows.push([asBytes(key), asBytes(value)]);
+      rows.push([plainBytes(key), plainBytes(value)]);
       const left = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
       if (left <= 0) return done(null, rows);
       this.#gather(rows, left, done);
@@ -94,7 +94,7 @@ function takeReadAhead(iterator: LevelDownIterator, rows: StoreRow[], bytesLeft:
   if (!Array.isArray(cache)) return left;
   while (left > 0 && cache.length > 0) {
     const [key, value] = [cache.pop() as Buffer, cache.pop() as Buffer];
-    rows.push([asBytes(key), asBytes(value)]);
+    rows.push([plainBytes(key), plainBytes(value)]);
     left -= key.length + value.length;
   }
   return left;

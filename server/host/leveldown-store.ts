@@ -3,12 +3,13 @@ import * as path from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import { plainBytes } from "../base/bytes.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
-import { asBuffer, asBytes } from "./leveldown-bytes.ts";
+import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
@@ -102,7 +103,7 @@ class LeveldownStore implements Store {
       ).catch((error: unknown) => this.#unreadable(error)),
     );
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
-    return values.map((value) => value && asBytes(value));
+    return values.map((value) => value && plainBytes(value));
   }
 
   /** Waits outside the gate while the database is opened again: the scans that have to end first go through it. */

@@ -1,6 +1,7 @@
 import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_PATIENCE_MS } from "../../../server/grpc/http2-session.ts";
 import { SHARE_MS, TURN_MS } from "../../../server/grpc/input-turns.ts";
 import type { SessionParts } from "../../../server/grpc/session.ts";
@@ -74,6 +75,16 @@ test("without a request a ping is answered at once", () => {
   answer();
   receive(PING);
   expect(writes).toEqual([ANSWER_BYTES, PING.length]);
+});
+
+test("a slice of what a client has sent does not keep the rest", () => {
+  const { socket, events } = newSession();
+  const onData = vi.spyOn(events, "onData");
+  const headers = frame(FRAME.headers, END_HEADERS, 1, callHeaders("/a"));
+  const chunk = concatBytes([GREETING, headers, frame(FRAME.data, 0, 1, new Uint8Array(16_000))]);
+  socket.emit("data", Buffer.from(chunk.buffer));
+  vi.runAllTimers();
+  expect(onData.mock.calls[0]?.[1].slice(0, 1).buffer.byteLength).toBe(1);
 });
 
 /** Connections whose requests take so long each; `handled` has their names in the order in which that was. */
