@@ -21,7 +21,8 @@ collection of garbage, one after the other, while 200 writes a second go on. A l
 
   --keys N        keys of 1 KiB (default 1000000, about 1 GiB)
   --only TEXT     works whose name has the text
-  --thread        with a thread for consensus
+  --thread        with a thread for consensus; without it a few works miss 50 ms in most runs
+  --late-ms N     another limit than 50 ms
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;
@@ -29,11 +30,11 @@ collection of garbage, one after the other, while 200 writes a second go on. A l
 const { values, binary } = harnessArguments(HELP, {
   keys: { type: "string", default: "1000000" },
   only: { type: "string", default: "" },
+  "late-ms": { type: "string", default: "50" },
   thread: { type: "boolean", default: false },
 });
 
 const HEARTBEAT_MS = 10;
-const LATE_MAX_MS = 50;
 /** What a work has left behind is part of it. */
 const AFTER_MS = 1000;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
@@ -102,7 +103,7 @@ async function judge(work: DearRequest, leader: ClusterMember, listener: Listene
   const { longestGapMs, ownDelayMs, terms } = await listener.ask();
   const lateMs = longestGapMs - HEARTBEAT_MS;
   verdicts.check(
-    lateMs <= LATE_MAX_MS + ownDelayMs && terms === 1,
+    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1,
     `${work.name} (${answer}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
       `${ownDelayMs.toFixed(0)}; ${terms === 1 ? "the same term" : "another term"}`,
   );
