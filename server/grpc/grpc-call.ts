@@ -112,8 +112,12 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     for (const run of waiting) run();
   }
 
+  /** Messages that still wait for their turns are not wanted. Once the call is over nobody would count them. */
+  protected abstract dropInput(): void;
+
   #beOver(): void {
     this.#isOver = true;
+    this.dropInput();
     // A call that is broken off stays in memory until its last answers have left.
     if (this.stream.waitingBytes === 0) this.memory.close();
     const waiting = this.#onOver ?? [];

@@ -72,9 +72,12 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     });
   }
 
+  protected override dropInput(): void {
+    this.#messages.close();
+  }
+
   override onReset(): void {
     super.onReset();
-    this.#messages.close();
     this.requests.abandon();
     this.onSent();
   }

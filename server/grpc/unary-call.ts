@@ -35,8 +35,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     else if (!this.#hasRequest) this.#read(bytes, isEnd);
   }
 
-  override onReset(): void {
-    super.onReset();
+  protected override dropInput(): void {
     this.#messages?.close();
   }
 
@@ -57,6 +56,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
+    this.dropInput();
     const { decodeInSlices } = this.method;
     if (decodeInSlices && bytes.length >= LARGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
     const request = this.decode(bytes);

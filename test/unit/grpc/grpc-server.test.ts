@@ -1,15 +1,17 @@
 import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
+import { setTimeout as sleep } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import { gzipSync } from "node:zlib";
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { equalBytes } from "../../../server/base/bytes.ts";
 import { unknownMethodText } from "../../../server/grpc/call-request.ts";
 import type { GrpcServerOptions } from "../../../server/grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
+import { unpack } from "../../../server/grpc/unpack.ts";
 import {
   KV,
   PutRequestSchema,
@@ -25,6 +27,8 @@ import { relayConnections } from "../../../server/relay/relay-connections.ts";
 import { bindService, type BoundMethod, type CallContext, type StreamCall } from "../../../server/rpc/service.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 import { framed } from "./framed.ts";
+
+vi.mock("../../../server/grpc/unpack.ts", { spy: true });
 
 const LIMITS: GrpcServerOptions = {
   maxReceiveBytes: 300_000,
@@ -350,3 +354,18 @@ test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %
   for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
   await expect.poll(() => [totals.heldBytes, totals.answerBytes]).toEqual([0, 0]);
 });
+
+test.each(["KV/Put", "Watch/Watch"])(
+  "messages that still wait when a call of %s has been answered are dropped",
+  async (name) => {
+    const watch: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());
+    const { session } = await start("in one thread", { watch });
+    const packed = framed(gzipSync(new Uint8Array()));
+    packed[0] = 1;
+    vi.mocked(unpack).mockClear();
+    const stream = call(session, `/etcdserverpb.${name}`, { "grpc-encoding": "gzip" });
+    expect((await answerOf(stream.end(Buffer.concat(Array.from({ length: 200 }, () => packed))))).code).toBe("0");
+    await sleep(200);
+    expect(vi.mocked(unpack).mock.calls.length).toBeLessThan(20);
+  },
+);
