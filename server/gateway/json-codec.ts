@@ -17,7 +17,7 @@ const WAITS_FROM = 1024;
 
 const thread = new JsonThread();
 
-/** The request that a JSON text says. Fault: there is none in it, or it is too large. */
+/** The request that a JSON text says; `onDecoded` is told what its objects take. Fault: there is none in it, or it is too large. */
 export async function decodeRequest(
   { input, decode }: BoundMethod,
   text: string,

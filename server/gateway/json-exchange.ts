@@ -108,14 +108,20 @@ async function* decoded(
   { requests: texts, call }: JsonExchange,
   { maxReceiveBytes, clock }: JsonCallOptions,
 ): AsyncGenerator<unknown> {
+  let largestBytes = 0;
+  // The largest request stays counted: a loop over the requests holds on to the last one.
+  const count = (bytes: number): void => {
+    call.memory.keep(Math.max(0, bytes - largestBytes));
+    largestBytes = Math.max(bytes, largestBytes);
+  };
   if (method.kind === "server_streaming") {
-    yield await decodeRequest(method, await firstOf(texts), maxReceiveBytes, call);
+    yield await decodeRequest(method, await firstOf(texts), maxReceiveBytes, call, count);
     return;
   }
   let left = MAX_A_TURN;
   try {
     for await (const text of texts) {
-      yield await decodeRequest(method, text, maxReceiveBytes, call);
+      yield await decodeRequest(method, text, maxReceiveBytes, call, count);
       left -= text.length + REQUEST_COST;
       if (left > 0) continue;
       await nextTurn(clock);

@@ -6,6 +6,10 @@ import { JsonValues } from "./json-values.ts";
 const JSON_OVERHEAD = 4;
 /** Pieces from this length on wait for their turn: hundreds of connections may bring megabytes each at once. */
 const WAITS_FROM = 4 * 1024;
+/** Characters that are looked at in one turn. A WebSocket's message is one piece, however long it is. */
+const SLICE_LENGTH = 16 * 1024;
+/** What a string takes besides its characters. */
+const STRING_BYTES = 64;
 
 /**
  * The JSON values in a text that arrives in pieces. The most that was held at a time stays counted: loops hold on to their last piece
@@ -18,12 +22,17 @@ export async function* jsonTexts(
 ): AsyncGenerator<string> {
   const values = new JsonValues(JSON_OVERHEAD * maxMessageBytes);
   let counted = 0;
+  let characterBytes = 1;
   for await (const piece of pieces) {
-    const more = Math.max(0, values.length + piece.length - counted);
-    counted += more;
-    memory.keep(more);
-    if (piece.length >= WAITS_FROM) await roomInTurn();
-    yield* values.push(piece);
+    // One character beyond ASCII may make V8 keep all of a string in two bytes each.
+    if (characterBytes === 1 && Buffer.byteLength(piece) > piece.length) characterBytes = 2;
+    const held = (values.length + piece.length) * characterBytes + values.parts * STRING_BYTES;
+    memory.keep(Math.max(0, held - counted));
+    counted = Math.max(held, counted);
+    for (let at = 0; at < piece.length; at += SLICE_LENGTH) {
+      if (piece.length >= WAITS_FROM) await roomInTurn();
+      yield* values.push(piece.slice(at, at + SLICE_LENGTH));
+    }
   }
   const rest = values.rest();
   if (rest !== "") yield rest;

@@ -1,7 +1,13 @@
+import { DomainError } from "../base/domain-error.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
 const SPACES: ReadonlySet<string> = new Set(" \t\r\n");
 const QUOTE_OR_ESCAPE = /["\\]/g;
+/**
+ * Opening brackets and commas in one value. The parser makes an object for each before the parts of the message can be counted
+ * (`proto/message-walk`): three million take 600 MiB. 50,000 operations of a transaction have half as many.
+ */
+const MAX_MARKS = 500_000;
 
 /**
  * Splits a text that arrives in pieces into the JSON values that stand in it one after the other, with or without
@@ -14,6 +20,7 @@ export class JsonValues {
   #parts: string[] = [];
   #length = 0;
   #depth = 0;
+  #marks = 0;
   #isInString = false;
   #isEscaped = false;
 
@@ -27,7 +34,12 @@ export class JsonValues {
     return this.#length;
   }
 
-  /** More of the text; the values that are complete now. Fault: a value is too long. */
+  /** In how many strings it is held. */
+  get parts(): number {
+    return this.#parts.length;
+  }
+
+  /** More of the text; the values that are complete now. Fault: a value is too long, or has too many parts. */
   *push(piece: string): Generator<string> {
     let start = 0;
     for (let position = 0; position < piece.length; position++) {
@@ -44,6 +56,7 @@ export class JsonValues {
       this.#parts = [];
       this.#length = 0;
       this.#depth = 0;
+      this.#marks = 0;
       start = end;
       position = end - 1;
     }
@@ -69,11 +82,16 @@ export class JsonValues {
         if (this.#depth === 0) return position + 1;
       }
     } else if (character === '"') this.#isInString = true;
-    else if (character === "{" || character === "[") this.#depth++;
+    else if (character === "{" || character === "[" || character === ",") this.#mark(character);
     else if (character === "}" || character === "]") {
       if (--this.#depth <= 0) return position + 1;
     } else if (this.#depth === 0 && SPACES.has(character)) return position;
     return undefined;
+  }
+
+  #mark(character: string): void {
+    if (character !== ",") this.#depth++;
+    if (++this.#marks > MAX_MARKS) throw new DomainError("request-too-large");
   }
 
   #keep(text: string): void {

@@ -136,7 +136,17 @@ function readFrame(bytes: Buffer, maxBytes: number): Frame | number | "broken" {
   if (length > maxBytes) return "broken";
   const start = maskAt + 4;
   if (bytes.length < start + length) return start + length;
-  const payload = Buffer.from(bytes.subarray(start, start + length));
-  for (let i = 0; i < length; i++) payload[i] = (payload[i] ?? 0) ^ (bytes[maskAt + (i % 4)] ?? 0);
+  const payload = unmasked(bytes.subarray(start, start + length), bytes.subarray(maskAt, start));
   return { isFinal, opcode, payload, end: start + length };
+}
+
+/** A copy without the mask (RFC 6455, 5.3). Four bytes at a time: a frame may have megabytes. */
+function unmasked(masked: Buffer, mask: Buffer): Buffer {
+  const payload = Buffer.from(masked);
+  const words = new DataView(payload.buffer, payload.byteOffset, payload.length);
+  const word = mask.readInt32LE(0);
+  let at = 0;
+  for (; at + 4 <= payload.length; at += 4) words.setInt32(at, words.getInt32(at, true) ^ word, true);
+  for (; at < payload.length; at++) words.setUint8(at, words.getUint8(at) ^ mask.readUint8(at % 4));
+  return payload;
 }

@@ -4,6 +4,13 @@ import { prefixOf } from "../../server/grpc/message-reader.ts";
 import { MAX_FRAME_BYTES } from "../../server/http2/frame.ts";
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from "./http2-frames.ts";
 
+/** How a client of HTTP/2 begins. */
+export const GREETING = Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, new Uint8Array())]);
+/** How a watch over a WebSocket begins. */
+export const WEBSOCKET_REQUEST = Buffer.from(
+  "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\nSec-WebSocket-Version: 13\r\n\r\n",
+);
+
 /** A gRPC call as it goes over the wire. */
 export interface RawCall {
   readonly path: string;
@@ -47,7 +54,7 @@ export class GreedyHost {
   /** Makes the same call on so many streams of each connection. */
   call(connections: number, streams: number, { path, body }: RawCall): void {
     const headers = callHeaders(path);
-    const frames = [PREFACE, frame(FRAME.settings, 0, 0, new Uint8Array())];
+    const frames: Uint8Array[] = [GREETING];
     for (let id = 1; id < 2 * streams; id += 2) {
       frames.push(frame(FRAME.headers, END_HEADERS, id, headers));
       for (let at = 0; at < body.length; at += MAX_FRAME_BYTES)

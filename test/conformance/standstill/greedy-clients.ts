@@ -4,15 +4,13 @@ import { prefixOf } from "../../../server/grpc/message-reader.ts";
 import { Auth, KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import type { EtcdClient } from "../../support/etcd-client.ts";
-import { rawCall, type GreedyHost } from "../../support/greedy-host.ts";
+import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "../../support/greedy-host.ts";
 
 export const MEGABYTE = 1_000_000;
 export const KEY = Buffer.from("key");
 export const WATCH = rawCall(Watch.method.watch, {
   requestUnion: { case: "createRequest", value: { key: KEY, prevKv: true, startRevision: 3n } },
 });
-const WEBSOCKET =
-  "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\nSec-WebSocket-Version: 13\r\n\r\n";
 
 type Ways = Readonly<Record<string, (host: GreedyHost, client: EtcdClient) => void | Promise<void>>>;
 
@@ -51,7 +49,7 @@ export const CAN_WAIT: Ways = {
   },
   "WebSocket fragments of one byte"(host) {
     const fragments = Buffer.alloc(35 * MEGABYTE, "00810000000020", "hex");
-    host.send(1, Buffer.concat([Buffer.from(WEBSOCKET), Buffer.from("01810000000020", "hex"), fragments]));
+    host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.from("01810000000020", "hex"), fragments]));
   },
   async "unread answers about a large role"(host, client) {
     await addLargeRole(client);
@@ -87,7 +85,7 @@ export const CANNOT_WAIT: Ways = {
   },
   "half-sent WebSocket messages"(host) {
     const textOf7MiB = Buffer.from("81ff000000000070000000000000", "hex");
-    host.send(500, Buffer.concat([Buffer.from(WEBSOCKET), textOf7MiB, Buffer.alloc(6 * MEGABYTE)]));
+    host.send(500, Buffer.concat([WEBSOCKET_REQUEST, textOf7MiB, Buffer.alloc(6 * MEGABYTE)]));
   },
   async "waiting requests of many parts"(host, client) {
     await client.put("key", "x".repeat(60_000));
@@ -103,6 +101,9 @@ export const CANNOT_WAIT: Ways = {
       host.call(1, 1, { path: rawCall(Lease.method.leaseKeepAlive, {}).path, body });
       await sleep(100);
     }
+  },
+  "idle streams over HTTP that had one request of many parts"(host) {
+    host.post(30, "/v3/watch", `{"create_request":{"key":"a2V5","filters":[${"0,".repeat(50_000)}0]}}`);
   },
   "streams without end"(host) {
     host.call(10, 25_000, { path: WATCH.path, body: new Uint8Array() });

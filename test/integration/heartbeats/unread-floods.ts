@@ -1,32 +1,32 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
-import { MAX_FRAME_BYTES } from "../../../server/http2/frame.ts";
 import { bytes } from "../../support/etcd-client.ts";
-import { GreedyHost, rawCall, type RawCall } from "../../support/greedy-host.ts";
-import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "../../support/http2-frames.ts";
+import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "../../support/greedy-host.ts";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../support/http2-frames.ts";
 import type { DearRequest } from "../cost/dear-requests.ts";
 
 const FLOOD_MS = 3000;
 const WATCHERS = 18_000;
-const WEBSOCKET =
-  "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: a\r\nSec-WebSocket-Version: 13\r\n\r\n";
-const GREETING = Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, new Uint8Array())]);
 
 /** Connections that send as fast as they can and read nothing, and then hang up. */
 export function unreadFloods(): readonly DearRequest[] {
   const progress = rawCall(Watch.method.watch, { requestUnion: { case: "progressRequest", value: {} } });
   return [
     flood("requests for progress", (host) => {
-      host.send(1, onOneStream(Array.from({ length: 500_000 }, () => progress)));
+      host.call(1, 1, joined(Array.from({ length: 500_000 }, () => progress)));
     }),
     flood("18,000 watchers that are cancelled", (host) => {
-      host.send(1, onOneStream(watchersCancelled()));
+      host.call(1, 1, joined(watchersCancelled()));
     }),
     flood("pings", (host) => {
       host.send(1, Buffer.concat([GREETING, Buffer.alloc(17_000_000, frame(FRAME.ping, 0, 0, new Uint8Array(8)))]));
     }),
     flood("small WebSocket frames", (host) => {
-      host.send(1, Buffer.concat([Buffer.from(WEBSOCKET), Buffer.alloc(14_000_000, "89810000000020", "hex")]));
+      host.send(1, Buffer.concat([WEBSOCKET_REQUEST, Buffer.alloc(14_000_000, "89810000000020", "hex")]));
+    }),
+    flood("WebSocket messages of 7 MiB", (host) => {
+      const head = Buffer.from("81ff000000000070000000000000", "hex");
+      host.send(6, Buffer.concat([WEBSOCKET_REQUEST, head, Buffer.alloc(7 * 1024 * 1024, '"').fill("[", 0, 1)]));
     }),
     flood("calls that are reset at once", (host) => {
       host.send(1, resetCalls(100_000));
@@ -60,12 +60,8 @@ function watchersCancelled(): readonly RawCall[] {
   ];
 }
 
-function onOneStream(requests: readonly RawCall[]): Uint8Array {
-  const body = Buffer.concat(requests.map((request) => request.body));
-  const frames = [GREETING, frame(FRAME.headers, END_HEADERS, 1, callHeaders(requests[0]?.path ?? ""))];
-  for (let at = 0; at < body.length; at += MAX_FRAME_BYTES)
-    frames.push(frame(FRAME.data, 0, 1, body.subarray(at, at + MAX_FRAME_BYTES)));
-  return Buffer.concat(frames);
+function joined(requests: readonly RawCall[]): RawCall {
+  return { path: requests[0]?.path ?? "", body: Buffer.concat(requests.map((request) => request.body)) };
 }
 
 function resetCalls(count: number): Uint8Array {
