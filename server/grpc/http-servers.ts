@@ -49,8 +49,9 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
   Object.assign(http1, { httpAllowHalfOpen: true });
   http1.maxHeadersCount = MAX_HEADERS;
   watchDeadlines(http1);
+  http1.prependListener("connection", paceInput);
   // Without a listener Node's parser reads past the stream, and so past its pace.
-  http1.on("connection", (socket: Socket) => paceInput(socket.on("data", () => undefined)));
+  http1.on("connection", (socket: Socket) => socket.on("data", () => undefined));
   if (accounts) countBuffers(http1, accounts);
   const http2 = new GrpcServer([], {
     guard,

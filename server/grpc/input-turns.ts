@@ -1,5 +1,5 @@
 /** What the input of all connections may take of one turn of the event loop; whoever begins within it has a whole share. */
-export const TURN_MS = 25;
+export const TURN_MS = 15;
 /** What that of one connection may take at a time. The frame at hand goes on to its end. */
 export const SHARE_MS = 3;
 

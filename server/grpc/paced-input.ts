@@ -16,9 +16,10 @@ let allBroughtBytes = 0;
 /**
  * Passes a socket's input on in slices that share the turns of the event loop. Node reads up to 2 MiB of a socket at a time, and a
  * parser of HTTP/1.1 or of WebSockets cannot be stopped within what it is given: in chunks or pings of six bytes that takes a second.
- * It stands beneath the stream, because Node's server resumes a paused one whenever it likes.
+ * It stands beneath the stream, because Node's server resumes a paused one whenever it likes. Nobody may listen for its data yet.
  */
 export function paceInput(socket: Readable): void {
+  const early = takeUnread(socket);
   const push = socket.push.bind(socket);
   // oxlint-disable-next-line no-underscore-dangle -- the name that streams have for it
   const read = socket._read.bind(socket);
@@ -51,6 +52,14 @@ export function paceInput(socket: Readable): void {
       else read(size);
     },
   });
+  if (early) socket.push(early);
+}
+
+/** What was read before, to tell the protocol. After the end of the input nothing can be pushed again, so then it stays. */
+function takeUnread(socket: Readable): Uint8Array | null {
+  // oxlint-disable-next-line no-underscore-dangle -- `readableEnded` is true only once all has been read
+  const { ended } = (socket as Readable & { _readableState: { ended: boolean } })._readableState;
+  return ended || socket.readableLength <= FREE_BYTES ? null : (socket.read() as Uint8Array | null);
 }
 
 function isFree(socket: Readable, length: number): boolean {

@@ -2,6 +2,7 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { guardSocket, remoteOf } from "../ports/guard-socket.ts";
+import { TurnRow } from "../rpc/room-in-turn.ts";
 import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
 import { HandshakeRow } from "./handshake-row.ts";
@@ -50,6 +51,8 @@ export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
   readonly #handshakes = new HandshakeRow();
+  /** Those that have spoken. It is not the row of requests: a flood of them keeps no peer and no other client from connecting. */
+  readonly #arrivals = new TurnRow();
   #isStopped = false;
 
   constructor(
@@ -151,6 +154,7 @@ export class SharedListener {
       socket.destroy();
       return;
     }
+    await this.#arrivals.room();
     protocols.accounts?.release(socketBeneath(socket));
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }

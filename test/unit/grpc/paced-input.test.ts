@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
+import { Readable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
 import { paceInput } from "../../../server/grpc/paced-input.ts";
 
@@ -25,3 +26,22 @@ test("input comes whole and in order, a slice a turn, and is read no faster than
   expect(mostInTurn).toBeLessThanOrEqual(20 * 1024);
   expect(mostWaiting).toBeLessThanOrEqual(128 * 1024);
 });
+
+test.each([false, true])(
+  "what was read before comes first; in slices, unless the input has ended: %s",
+  async (hasEnded) => {
+    const [early, late] = [randomBytes(60_000), randomBytes(hasEnded ? 0 : 100)];
+    const input = new Readable({ read: () => undefined });
+    input.push(early);
+    if (hasEnded) input.push(null);
+    paceInput(input);
+    if (!hasEnded) for (const chunk of [late, null]) input.push(chunk);
+    const parts: Buffer[] = [];
+    await once(
+      input.on("data", (part: Buffer) => parts.push(part)),
+      "end",
+    );
+    expect(Buffer.concat(parts).equals(Buffer.concat([early, late]))).toBe(true);
+    expect(parts.length).toBe(hasEnded ? 1 : 9);
+  },
+);

@@ -42,3 +42,27 @@ test("two listeners share a port where both are told to, and not otherwise", asy
   expect((await listen(shared.port(), true)).port()).toBe(shared.port());
   await expect(listen(shared.port(), false)).rejects.toThrow("EADDRINUSE: address already in use");
 });
+
+test("connections that speak at once are handed over in many turns", async () => {
+  const served: Socket[] = [];
+  let [inTurn, mostInTurn] = [0, 0];
+  const take = (socket: Socket): void => {
+    served.push(socket);
+    if (inTurn === 0) setImmediate(() => (inTurn = 0));
+    mostInTurn = Math.max(mostInTurn, ++inTurn);
+  };
+  const listener = new SharedListener(
+    { guard: strictGuard, http1: take, http2: take, onRejected: () => undefined },
+    undefined,
+  );
+  await listener.listen({ host: "127.0.0.1", port: 0 });
+  const clients = Array.from({ length: 100 }, () => connect(listener.port(), "127.0.0.1").on("error", () => undefined));
+  onTestFinished(() => {
+    listener.stopAccepting();
+    listener.destroyConnections();
+  });
+  await setTimeout(200);
+  for (const client of clients) client.write("GET");
+  await expect.poll(() => served.length).toBe(100);
+  expect(mostInTurn).toBeLessThanOrEqual(32);
+});
