@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/health-checks.ts";
+import { roomInTurn } from "../rpc/room-in-turn.ts";
 import type { HttpHandler } from "./access-control.ts";
 
 /** Node takes seconds for a query of a megabyte. */
@@ -54,6 +55,8 @@ async function answer(sources: Sources, request: IncomingMessage, response: Serv
       if (!sources.metrics) return notFound(response);
       if (!isGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
+      // All who have asked meanwhile get it at once.
+      await roomInTurn();
       send(response, 200, contentType, text);
       return;
     }

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import type { Metrics } from "../ports/metrics.ts";
 import { collectFileDescriptors } from "./file-descriptors.ts";
@@ -6,6 +7,8 @@ import { collectProcessMetrics } from "./process-metrics.ts";
 import { bucketsOf, registerReading, samplesOf } from "./reading.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import { sharedWork } from "./shared-work.ts";
+
+const SLICE_MS = 2;
 
 /** Metrics that can be scraped as Prometheus text. */
 export interface ScrapableMetrics extends Metrics {
@@ -23,7 +26,7 @@ export function prometheusMetrics(): ScrapableMetrics {
   const scrapes = new ScrapeCounts(registry);
   const included: (() => Promise<string>)[] = [];
   const makeText = sharedWork(async () => {
-    const texts = await Promise.all([registry.metrics(), ...included.map((text) => text())]);
+    const texts = await Promise.all([textInSlices(registry), ...included.map((text) => text())]);
     return { contentType: registry.contentType, text: texts.join("") };
   });
   return {
@@ -37,6 +40,19 @@ export function prometheusMetrics(): ScrapableMetrics {
 export function threadMetrics(): Metrics & { text(): Promise<string> } {
   const registry = new Registry();
   return { ...metricsOf(registry), text: () => registry.metrics() };
+}
+
+/** As `registry.metrics()`, with pauses: the first scrape runs cold code for 40 ms. */
+async function textInSlices(registry: Registry): Promise<string> {
+  const texts: string[] = [];
+  let sliceStartMs = performance.now();
+  for (const { name } of registry.getMetricsAsArray()) {
+    texts.push(await registry.getSingleMetricAsString(name));
+    if (performance.now() - sliceStartMs < SLICE_MS) continue;
+    await nextTurn();
+    sliceStartMs = performance.now();
+  }
+  return `${texts.join("\n\n")}\n`;
 }
 
 function metricsOf(registry: Registry): Metrics {
