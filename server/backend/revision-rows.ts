@@ -5,7 +5,7 @@ import { markOf, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts"
 import type { StoreOperation, StoreRow } from "./store.ts";
 
 /** Rows that become operations between two pauses. An ordinary batch has fewer. */
-const SLICE_ROWS = 4096;
+export const SLICE_ROWS = 4096;
 
 /** Records in the order of their revisions: columns, because there is one row for every write. */
 export class RevisionRows {

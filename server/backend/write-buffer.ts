@@ -8,7 +8,7 @@ import { bucketKey, META } from "./buckets.ts";
 import type { AnyBucket } from "./buckets.ts";
 import { confStateJson } from "./conf-state-json.ts";
 import type { RevisionKey } from "./revision.ts";
-import { RevisionRows } from "./revision-rows.ts";
+import { RevisionRows, SLICE_ROWS } from "./revision-rows.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 import { uint64Bytes } from "./uint64.ts";
 
@@ -134,7 +134,10 @@ export class WriteBuffer {
 
 function* batchOf({ revisions, others }: Generation, position: AppliedPosition): Slices<readonly StoreOperation[]> {
   const operations = yield* revisions.operations();
-  for (const [key, row] of others) operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
+  for (const [key, row] of others) {
+    const count = operations.push({ key: bytesOf(key), value: row === "deleted" ? undefined : row });
+    if (count % SLICE_ROWS === 0) yield;
+  }
   operations.push(...positionRows(position));
   return operations;
 }
