@@ -37,6 +37,8 @@ const { values, binary } = harnessArguments(HELP, {
 const HEARTBEAT_MS = 10;
 /** What a work has left behind is part of it. */
 const AFTER_MS = 1000;
+/** What may come of a work. One that timed out, or was refused for another reason, has shown nothing. */
+const OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
 const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "heartbeats/collect-on-signal.mjs")}`;
 
 const keys = Number(values.keys);
@@ -103,7 +105,7 @@ async function judge(work: DearRequest, leader: ClusterMember, listener: Listene
   const { longestGapMs, ownDelayMs, terms } = await listener.ask();
   const lateMs = longestGapMs - HEARTBEAT_MS;
   verdicts.check(
-    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1,
+    lateMs <= Number(values["late-ms"]) + ownDelayMs && terms === 1 && OUTCOMES.test(answer),
     `${work.name} (${answer}, ${seconds.toFixed(1)} s): heartbeats late by ${lateMs.toFixed(0)} ms, the listener by ` +
       `${ownDelayMs.toFixed(0)}; ${terms === 1 ? "the same term" : "another term"}`,
   );
