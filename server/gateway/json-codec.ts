@@ -1,5 +1,5 @@
 import { messageOf } from "../base/message-of.ts";
-import { decodedBytes } from "../proto/message-walk.ts";
+import { outlineOf } from "../proto/message-walk.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -33,7 +33,7 @@ export async function decodeRequest(
     throw new RpcError(Code.RESOURCE_EXHAUSTED, `grpc: received message larger than max (${sizes})`);
   }
   const request = decode(bytes);
-  onDecoded?.(decodedBytes(input, bytes) - bytes.length);
+  onDecoded?.(outlineOf(input, bytes).decodedBytes - bytes.length);
   return request;
 }
 

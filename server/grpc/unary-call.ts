@@ -1,7 +1,6 @@
-import type { Slices } from "../base/slices.ts";
 import { UNARY_CALL_BYTES, requestBytes } from "../rpc/call-account.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
-import type { BoundMethod } from "../rpc/service.ts";
+import type { BoundMethod, Decoding } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
 import { onlyMessage } from "./message-reader.ts";
@@ -67,12 +66,12 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
   }
 
   /** What the request will take counts before its first pause. */
-  async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => Slices<unknown>): Promise<void> {
+  async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => Decoding): Promise<void> {
     this.caller.options.onReceived?.(this.method, bytes.length);
     let step: IteratorResult<undefined, unknown> | undefined;
     try {
-      const slices = decode(bytes);
-      this.memory.keep(requestBytes(this.method, bytes));
+      const { decodedBytes, slices } = decode(bytes);
+      this.memory.keep(decodedBytes);
       while (step?.done !== true) {
         await roomInTurn();
         if (this.isCancelled) return;

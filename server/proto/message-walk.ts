@@ -7,6 +7,8 @@ import { WireType } from "./wire.ts";
  * into a request, and would hold the event loop for seconds. 50,000 operations of a transaction have half as many.
  */
 const MAX_PARTS = 200_000;
+/** What one of them takes, roughly. */
+const PART_BYTES = 200;
 /** An older way to put fields into fields, of which the API makes no use. */
 const GROUP_START = 3;
 const GROUP_END = 4;
@@ -18,6 +20,8 @@ const MAX_DEPTH = 1000;
 export interface MessageOutline {
   /** No more are counted than matter. */
   readonly hasTooManyParts: boolean;
+  /** What it takes once it has been decoded. */
+  readonly decodedBytes: number;
   /** Where the tags of those members of a union are that a later member replaces. */
   readonly replacedTags: readonly number[];
 }
@@ -27,16 +31,6 @@ export function hasTooManyParts(type: DescMessage, bytes: Uint8Array): boolean {
   return bytes.length > MAX_PARTS && outlineOf(type, bytes).hasTooManyParts;
 }
 
-/** What a decoder's object takes, roughly. */
-const PART_BYTES = 200;
-
-/** What a message takes once it has been decoded. */
-export function decodedBytes(type: DescMessage, bytes: Uint8Array): number {
-  const walk = new MessageWalk(bytes);
-  walk.within(type, bytes.length, 0);
-  return bytes.length + walk.parts * PART_BYTES;
-}
-
 /**
  * Throws a WireError for a known field with a wire type that is not its own, a tag that cannot be, and a field that goes beyond its
  * message. What else is malformed is the decoder's affair.
@@ -44,7 +38,8 @@ export function decodedBytes(type: DescMessage, bytes: Uint8Array): number {
 export function outlineOf(type: DescMessage, bytes: Uint8Array): MessageOutline {
   const walk = new MessageWalk(bytes);
   walk.within(type, bytes.length, 0);
-  return { hasTooManyParts: walk.parts > MAX_PARTS, replacedTags: walk.replacedTags };
+  const { parts, replacedTags } = walk;
+  return { hasTooManyParts: parts > MAX_PARTS, decodedBytes: bytes.length + parts * PART_BYTES, replacedTags };
 }
 
 /** One walk over the fields of a message. */
@@ -73,7 +68,7 @@ class MessageWalk {
         if (unionTagAt !== undefined) this.replacedTags.push(unionTagAt);
         unionTagAt = tagAt;
       }
-      if (wireType === WireType.Bytes) this.#value(known?.field, this.#length(to), depth + 1);
+      if (wireType === WireType.Bytes) this.#value(known, this.#length(to), depth + 1);
       else if (wireType === GROUP_START) this.#group(to);
       else this.#number(wireType);
     }
@@ -99,12 +94,13 @@ class MessageWalk {
     else if (wireType === WireType.Fixed32) this.#at += 4;
   }
 
-  #value(field: DescField | undefined, length: number, depth: number): void {
+  #value(known: KnownField | undefined, length: number, depth: number): void {
     const end = this.#at + length;
+    const field = known?.field;
     if (field?.message && depth < MAX_DEPTH) {
       if (field.fieldKind !== "list") this.parts++;
       this.within(field.message, end, depth);
-    } else if (field?.fieldKind === "list" && knownField(field).isPackable) {
+    } else if (known?.isPackable === true) {
       // All such lists of the API are of varints.
       if (length > 0 && (this.#bytes[end - 1] ?? 0) >= 0x80) throw cutShort();
       this.parts += length;
@@ -148,11 +144,11 @@ interface KnownField {
   readonly isPackable: boolean;
 }
 
-const known = new WeakMap<DescMessage, ReadonlyMap<number, KnownField>>();
+const knownFields = new WeakMap<DescMessage, ReadonlyMap<number, KnownField>>();
 
 function fieldsOf(type: DescMessage): ReadonlyMap<number, KnownField> {
-  let fields = known.get(type);
-  if (!fields) known.set(type, (fields = new Map(type.fields.map((field) => [field.number, knownField(field)]))));
+  let fields = knownFields.get(type);
+  if (!fields) knownFields.set(type, (fields = new Map(type.fields.map((field) => [field.number, knownField(field)]))));
   return fields;
 }
 

@@ -1,7 +1,7 @@
 import { assert } from "../base/assert.ts";
 import type { CallMemory } from "../base/call-memory.ts";
 import { DomainError } from "../base/domain-error.ts";
-import { decodedBytes } from "../proto/message-walk.ts";
+import { outlineOf } from "../proto/message-walk.ts";
 import { LEAST_SHARE_BYTES, type ClientMemory, type RoomWaiter } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import type { BoundMethod } from "./service.ts";
@@ -12,7 +12,7 @@ export const STREAM_BYTES = 12 * 1024;
 
 /** What a request is counted as: a few bytes on the wire may be many objects. */
 export function requestBytes({ input }: BoundMethod, wire: Uint8Array): number {
-  return decodedBytes(input, wire);
+  return outlineOf(input, wire).decodedBytes;
 }
 
 /** The size of an answer is known only once it is encoded, so the largest one that its method has given stands in for it. */

@@ -5,7 +5,7 @@ import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Slices } from "../base/slices.ts";
 import { decodeRequest } from "../proto/decode-request.ts";
-import { hasTooManyParts } from "../proto/message-walk.ts";
+import { hasTooManyParts, outlineOf } from "../proto/message-walk.ts";
 import type { SharingForm } from "../proto/sharing-form.ts";
 
 /** What a handler may know of a call, whatever transport carries it. */
@@ -49,6 +49,13 @@ type Handler<M> = M extends {
 /** One handler for each method of a generated service. */
 export type Implementation<S> = S extends GenService<infer M> ? { readonly [K in keyof M]: Handler<M[K]> } : never;
 
+/** A request that is yet to be decoded. */
+export interface Decoding {
+  /** What it will take. */
+  readonly decodedBytes: number;
+  readonly slices: Slices<unknown>;
+}
+
 interface MethodCodec {
   /** `/package.Service/Method` */
   readonly path: string;
@@ -59,7 +66,7 @@ interface MethodCodec {
   /** Throws a fault for what would take too long to decode. */
   readonly decode: (bytes: Uint8Array) => unknown;
   /** The same with pauses, where a request may have thousands of parts. */
-  readonly decodeInSlices: ((bytes: Uint8Array) => Slices<unknown>) | undefined;
+  readonly decodeInSlices: ((bytes: Uint8Array) => Decoding) | undefined;
   readonly encode: (message: unknown) => Uint8Array;
   /** The same bytes without a copy of what many messages share; undefined where this one shares nothing. */
   readonly encodeSharing: ((message: unknown) => SharingForm | undefined) | undefined;
@@ -107,14 +114,15 @@ function bindMethod(
     output,
     name: method.name,
     decode: (bytes) => {
-      checkParts(input, bytes);
+      if (hasTooManyParts(input, bytes)) throw new DomainError("request-too-large");
       return decode(bytes);
     },
     decodeInSlices:
       decodeInSlices &&
       ((bytes) => {
-        checkParts(input, bytes);
-        return decodeInSlices(bytes);
+        const outline = outlineOf(input, bytes);
+        if (outline.hasTooManyParts) throw new DomainError("request-too-large");
+        return { decodedBytes: outline.decodedBytes, slices: decodeInSlices(bytes) };
       }),
     encode: overrides[path]?.encode ?? ((message) => toBinary(output, message as MessageShape<typeof output>)),
     encodeSharing: overrides[path]?.encodeSharing,
@@ -124,8 +132,4 @@ function bindMethod(
     return { ...codec, kind: "unary", handle: handle as UnaryHandler<unknown, unknown> };
   const kind = method.methodKind === "server_streaming" ? "server_streaming" : "bidi_streaming";
   return { ...codec, kind, handle: handle as StreamHandler<unknown, unknown> };
-}
-
-function checkParts(input: DescMessage, bytes: Uint8Array): void {
-  if (hasTooManyParts(input, bytes)) throw new DomainError("request-too-large");
 }

@@ -8,7 +8,7 @@ import {
   type TxnRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { decodeRequest } from "../../../server/proto/decode-request.ts";
-import { decodedBytes, hasTooManyParts } from "../../../server/proto/message-walk.ts";
+import { hasTooManyParts, outlineOf } from "../../../server/proto/message-walk.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 
 /** As many as a request has room for. */
@@ -115,7 +115,7 @@ test.each([
         return;
       }
       decoded++;
-      expect(decodedBytes(type, bytes)).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
+      expect(outlineOf(type, bytes).decodedBytes).toBeGreaterThanOrEqual(bytes.length + 200 * parts);
     }),
     { numRuns: 20_000 },
   );
