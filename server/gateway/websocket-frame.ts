@@ -80,6 +80,7 @@ export class FrameReader {
       case Opcode.Text:
       case Opcode.Binary:
         if (this.#parts) return { kind: "broken" };
+        if (isFinal) return { kind: "text", text: payload.toString() };
         this.#parts = Buffer.alloc(0);
         this.#partsBytes = 0;
         break;
