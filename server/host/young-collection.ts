@@ -1,8 +1,12 @@
+import { MajorMarking } from "./major-marking.ts";
+
 /** Bytes of short-lived buffers after which the young generation is collected. */
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 
 /** One count for a thread: what is alive at two collections grows old, so they must not follow each other closely. */
 let passedBytes = 0;
+let isComing = false;
+let marking: MajorMarking | undefined;
 
 /**
  * Some bytes have been handed out which are garbage soon.
@@ -12,11 +16,20 @@ let passedBytes = 0;
  * and then stop the event loop for as long as it takes to free them all, or collect the whole heap several times a second
  * for the memory's sake. Collected every few megabytes this takes well below a millisecond.
  *
+ * Not while V8 marks the whole heap: asked for any collection then, it finishes that one on the spot, in 25 to 100 ms.
+ *
  * Needs `tune-collector`, which our executables call; without it, nothing is done.
  */
 export function collectYoungAfter(bytes: number): void {
+  const { gc } = globalThis;
+  if (!gc) return;
+  marking ??= new MajorMarking();
   passedBytes += bytes;
-  if (passedBytes < COLLECT_AFTER_BYTES) return;
-  passedBytes = 0;
-  globalThis.gc?.({ type: "minor" });
+  if (passedBytes < COLLECT_AFTER_BYTES || isComing) return;
+  isComing = true;
+  marking.ask((isUnderWay) => {
+    isComing = false;
+    passedBytes = 0;
+    if (!isUnderWay) gc({ type: "minor" });
+  });
 }

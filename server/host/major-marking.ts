@@ -1,0 +1,37 @@
+import { constants, PerformanceObserver, type PerformanceEntry } from "node:perf_hooks";
+import { GCProfiler } from "node:v8";
+
+/**
+ * Knows whether V8 is marking the whole heap beside the program. Node has no call for that. It tells observers when marking begins and
+ * when the collection ends, but only before the next immediates; a profiler sees what happens in between, but is too dear to run always.
+ */
+export class MajorMarking {
+  readonly #observer = new PerformanceObserver((list) => this.#hear(list.getEntries()));
+  #isUnderWay = false;
+
+  constructor() {
+    this.#observer.observe({ entryTypes: ["gc"] });
+  }
+
+  /** Calls back among the next immediates, with what holds at that very moment. */
+  ask(answer: (isUnderWay: boolean) => void): void {
+    const profiler = new GCProfiler();
+    profiler.start();
+    setImmediate(() => {
+      this.#hear(this.#observer.takeRecords());
+      for (const { gcType } of profiler.stop().statistics) {
+        if (gcType === "IncrementalMarking") this.#isUnderWay = true;
+        else if (gcType === "MarkSweepCompact") this.#isUnderWay = false;
+      }
+      answer(this.#isUnderWay);
+    });
+  }
+
+  #hear(entries: readonly PerformanceEntry[]): void {
+    for (const entry of entries) {
+      const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail;
+      if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#isUnderWay = true;
+      else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#isUnderWay = false;
+    }
+  }
+}
