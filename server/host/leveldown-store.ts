@@ -8,17 +8,19 @@ import { DiskError } from "../ports/disk-error.ts";
 import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
+import { HeldFiles } from "./held-files.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
+import { openFilesMax } from "./open-files-max.ts";
 import { noRoom, SPARE_BYTES, type SpareRoom } from "./spare-room.ts";
 import { collectYoungAfter } from "./young-collection.ts";
 
 /**
- * Reads that may be in libuv's pool at a time. Besides them there are at most one write and one compaction, so a
- * pool of MAX_CONCURRENT_READS + 2 + (whatever syncs the WAL) never lets a sync queue behind the store.
+ * Reads that may be in libuv's pool at a time. Besides them there are at most one write, one compaction and one call
+ * of `held-files`, so a pool of MAX_CONCURRENT_READS + 3 + (whatever syncs the WAL) never lets a sync queue behind the store.
  */
 export const MAX_CONCURRENT_READS = 2;
 
@@ -43,6 +45,9 @@ const DATABASE = {
 };
 /** How long scans that are under way may go on before the database is closed under them to be opened again. */
 const SCANS_END_MS = 5000;
+/** The store has a fifth of the open files, and LevelDB needs few of them: it maps its tables and closes them. */
+const HELD_FILES_SHARE = 1 / 10;
+const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
 
 /** What a running member adds; commands do without. */
 export interface StoreCare {
@@ -77,6 +82,7 @@ class LeveldownStore implements Store {
   readonly #care: StoreCare | undefined;
   readonly #reads = new Gate(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
+  readonly #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
   /** For all writes of one slice; a large one would leave its memory in it for good. */
   #smallBatch: LeveldownBatch;
@@ -93,6 +99,7 @@ class LeveldownStore implements Store {
     this.#database = database;
     this.#smallBatch = new LeveldownBatch(database);
     this.#care = care;
+    this.#heldFiles = care && new HeldFiles(folder, { ...HOLDING, maxFiles: openFilesMax() * HELD_FILES_SHARE });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -196,6 +203,7 @@ class LeveldownStore implements Store {
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const before = this.#database;
     await settle("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
+    await this.#heldFiles?.look();
     // LevelDB tells nobody that this has failed. It shows in the next write: one that deletes what is not there.
     let failure: unknown;
     await this.#inOrder(async () => {
@@ -234,6 +242,7 @@ class LeveldownStore implements Store {
   async #reopen(): Promise<void> {
     await this.#endScans();
     await settle("close", this.#folder, (done) => this.#database.close(done));
+    await this.#heldFiles?.look();
     await this.#care?.spare.release();
     this.#database = await openDatabase(this.#folder, DATABASE);
     this.#smallBatch = new LeveldownBatch(this.#database);
@@ -268,6 +277,7 @@ class LeveldownStore implements Store {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#lastWrite.catch(() => {});
+    await this.#heldFiles?.stop();
     await settle("close", this.#folder, (done) => this.#database.close(done));
   }
 }

@@ -220,8 +220,8 @@ describe("a store that is opened again after a full disk", () => {
   }
 
   test("lets scans end first, however many reads wait for it", async () => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const store = await openWithRows(() => {});
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const scan = store.scan(all);
     fillDisk();
     const writing = store.write([put("c", "3")], { sync: true });
@@ -234,9 +234,9 @@ describe("a store that is opened again after a full disk", () => {
   });
 
   test("cuts a scan that takes too long: it can be repeated, and the store counts as readable", async () => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const unreadable = vi.fn();
     const store = await openWithRows(unreadable);
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     const slow = store.scan(all);
     await slow.next(1);
     fillDisk();
