@@ -19,6 +19,12 @@ const FIRST_SEMI_SPACE_MIB = 4;
  */
 const OLD_SPACE_PERCENT = 50;
 
+/**
+ * Threads in which V8 collects and compiles. Node starts four, and on two cores they take the event loop's core when a collection
+ * wakes them all. The heap is small: index and log are in buffers.
+ */
+const V8_THREADS = 2;
+
 /** Young generation and growth of the old one for the operator, which is idle most of its time: less memory counts for more than a faster collection. */
 const OPERATOR_SEMI_SPACE_MIB = 2;
 const OPERATOR_HEAP_GROWING_PERCENT = 15;
@@ -33,6 +39,7 @@ export const NODE_FLAGS = [
   `--min-semi-space-size=${String(FIRST_SEMI_SPACE_MIB)}`,
   `--max-semi-space-size=${String(SEMI_SPACE_MIB)}`,
   `--max-old-space-size-percentage=${String(OLD_SPACE_PERCENT)}`,
+  `--v8-pool-size=${String(V8_THREADS)}`,
 ] as const;
 
 /** What it is started with for the operator. */
