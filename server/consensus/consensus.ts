@@ -241,7 +241,9 @@ export class Consensus implements Log {
     this.#stuckState.tick(this.#options.client.beats);
     // A leader need not stand for election, and one that was removed may still be handing over.
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
-    this.#loop.schedule();
+    // Heartbeats that have waited for one long turn would wait for the next, too.
+    if (this.#isLeader) this.#loop.turnNow();
+    else this.#loop.schedule();
   };
 
   /** A member that has just started waits for a leader, and need not wait for the next tick as well. */

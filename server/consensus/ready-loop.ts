@@ -78,13 +78,18 @@ export class ReadyLoop {
     this.#isScheduled = true;
     this.#options.clock.nextTurn(() => {
       this.#isScheduled = false;
-      if (this.#isStopped) return;
-      try {
-        this.#turn();
-      } catch (error) {
-        this.#options.onFailure(error);
-      }
+      this.turnNow();
     });
+  }
+
+  /** Looks at it at once, for what must not wait behind all that clients bring into this turn. Only from a callback of its own. */
+  turnNow(): void {
+    if (this.#isStopped) return;
+    try {
+      this.#turn();
+    } catch (error) {
+      this.#options.onFailure(error);
+    }
   }
 
   /** Takes no more turns; resolves when what was handed to the WAL is written. */

@@ -167,6 +167,16 @@ describe("the ready loop", () => {
     expect(proposed).toEqual([[Uint8Array.of(1), Uint8Array.of(2)]]);
   });
 
+  test("sends at once if it is told to, unless it has stopped", async () => {
+    readies.push({ ...NO_READY, messages: [message({})] });
+    loop.turnNow();
+    expect(sent).toEqual([[message({})]]);
+    await loop.stop();
+    readies.push({ ...NO_READY, messages: [message({})] });
+    loop.turnNow();
+    expect(sent).toHaveLength(1);
+  });
+
   test("keeps proposals while there is no leader, and those that raft did not take", () => {
     queue.push(Uint8Array.of(1));
     leader = 0n;
