@@ -26,7 +26,7 @@ export function eventOf({
   lease,
   version: { main, isTombstone, createRevision, version },
 }: KeyChange): Event {
-  if (isTombstone) return deleteEvent(key, main);
+  if (isTombstone) return deleteEvent(detached(key), main);
   const modRevision = BigInt(main);
   return {
     $typeName: "mvccpb.Event",

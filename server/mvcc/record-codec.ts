@@ -41,7 +41,7 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, about: RecordVe
 
 /** A deletion's record: the key alone. */
 export function encodeTombstone(key: Uint8Array): Uint8Array {
-  const writer = new WireWriter(new Uint8Array(bytesFieldSize(key)));
+  const writer = new WireWriter(records.take(bytesFieldSize(key)));
   writer.bytesField(TAG.key, key);
   return writer.buffer;
 }

@@ -247,10 +247,8 @@ export class WriteTxn implements RangeView {
   #delete(name: ByteString, newest: KeyVersion): KeyVersion {
     const main = this.#main;
     const sub = this.#changes.length;
-    const bytes = bytesOf(name);
-    const record = encodeTombstone(bytes);
-    // A long key is held once. For a short one a view costs more than the copy.
-    const key = keyUnits(bytes.length) > 1 ? record.subarray(-bytes.length) : bytes;
+    const record = encodeTombstone(bytesOf(name));
+    const key = record.subarray(-name.length);
     const rowBytes = TOMBSTONE_BYTES + record.length;
     this.#rowBytes += rowBytes;
     this.#changes.push({
