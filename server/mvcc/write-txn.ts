@@ -39,6 +39,32 @@ interface Change extends KeyChange {
 
 const NO_VALUE = new Uint8Array();
 
+/** One request may delete a million keys, and the collector's pauses grow with what they take: no more is kept than has to be. */
+class Deletion implements Change {
+  readonly name: ByteString;
+  readonly version: KeyVersion;
+  readonly record: Uint8Array;
+
+  constructor(name: ByteString, main: Revision, sub: number) {
+    this.name = name;
+    this.record = encodeTombstone(bytesOf(name));
+    const rowBytes = TOMBSTONE_BYTES + this.record.length;
+    this.version = { main, sub, isTombstone: true, createRevision: 0, version: 0, rowBytes };
+  }
+
+  get key(): Uint8Array {
+    return this.record.subarray(-this.name.length);
+  }
+
+  get value(): Uint8Array {
+    return NO_VALUE;
+  }
+
+  get lease(): LeaseId {
+    return 0n;
+  }
+}
+
 /** Changes written in one turn; more are written in slices of as many. Long keys count for several. */
 const SLICE_CHANGES = 1000;
 /** Keys of a range looked at between two pauses. */
@@ -190,7 +216,8 @@ export class WriteTxn implements RangeView {
    * the current one yet, then to the leases, and at last, in one turn, to where they would be seen.
    */
   write(): Slices<void> | undefined {
-    if (this.#changes.reduce((units, { key }) => units + keyUnits(key.length), 0) > SLICE_CHANGES)
+    let units = 0;
+    if (this.#changes.some(({ name }) => (units += keyUnits(name.length)) > SLICE_CHANGES))
       return this.#writeInSlices();
     for (const change of this.#changes) {
       this.#toIndex(change);
@@ -217,7 +244,7 @@ export class WriteTxn implements RangeView {
     let units = 0;
     for (const change of this.#changes) {
       write(change);
-      units += keyUnits(change.key.length);
+      units += keyUnits(change.name.length);
       if (units < SLICE_CHANGES) continue;
       units = 0;
       yield;
@@ -245,20 +272,9 @@ export class WriteTxn implements RangeView {
   }
 
   #delete(name: ByteString, newest: KeyVersion): KeyVersion {
-    const main = this.#main;
-    const sub = this.#changes.length;
-    const record = encodeTombstone(bytesOf(name));
-    const key = record.subarray(-name.length);
-    const rowBytes = TOMBSTONE_BYTES + record.length;
-    this.#rowBytes += rowBytes;
-    this.#changes.push({
-      name,
-      key,
-      value: NO_VALUE,
-      lease: 0n,
-      version: { main, sub, isTombstone: true, createRevision: 0, version: 0, rowBytes },
-      record,
-    });
+    const deletion = new Deletion(name, this.#main, this.#changes.length);
+    this.#rowBytes += deletion.version.rowBytes;
+    this.#changes.push(deletion);
     return newest;
   }
 }
