@@ -41,8 +41,9 @@ test("a value that is too long is refused before it ends", () => {
   expect(() => split([`{"a":"${"x".repeat(2000)}`])).toThrow("received message larger than max");
 });
 
+const list = (count: number): string => `[${"{},".repeat(count)}{}]`;
+
 test("a value of too many parts is refused before it ends; those of values before it, and of strings, do not count", () => {
-  const list = (count: number): string => `[${"{},".repeat(count)}{}]`;
   expect(split([list(200_000), list(200_000), JSON.stringify(list(300_000))], 1e7)).toHaveLength(3);
   expect(() => split([list(300_000).slice(0, -1)], 1e7)).toThrow("request-too-large");
 });

@@ -355,11 +355,12 @@ test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %
   await expect.poll(() => [totals.heldBytes, totals.answerBytes]).toEqual([0, 0]);
 });
 
+const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());
+
 test.each(["KV/Put", "Watch/Watch"])(
   "messages that still wait when a call of %s has been answered are dropped",
   async (name) => {
-    const watch: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());
-    const { session } = await start("in one thread", { watch });
+    const { session } = await start("in one thread", { watch: readOneRequest });
     const packed = framed(gzipSync(new Uint8Array()));
     packed[0] = 1;
     vi.mocked(unpack).mockClear();

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { directLauncher, LAUNCHER_ENVIRONMENT } from "../../../tools/launcher.ts";
+import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS } from "../../../tools/launcher.ts";
 
 /** What Linux reads of the first line of a script. */
 const LONGEST_FIRST_LINE = 255;
@@ -12,6 +12,6 @@ test("the image sets what the shell scripts set", () => {
 
 test("the kernel starts Node with all flags", () => {
   const [first = ""] = directLauncher("lib/etcd.js").split("\n");
-  expect(first).toMatch(/^#!\/usr\/bin\/env -S node --.* --max-old-space-size-percentage=\d+$/);
+  expect(first).toBe(`#!/usr/bin/env -S node ${NODE_FLAGS.join(" ")}`);
   expect(first.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
 });
