@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { bufferedInput } from "../ports/buffered-input.ts";
 import { after } from "../timers/after.ts";
 
 /** How long a client may take to say which protocol it speaks: some connect before they have a request (etcd's ReadHeaderTimeout). */
@@ -27,7 +28,7 @@ export function firstBytes(
     const onReadable = (): void => {
       const next = socket.read() as Buffer | null;
       if (next === null) return;
-      first = Buffer.concat([first, next]);
+      first = Buffer.concat([first, next, bufferedInput(socket)]);
       if (!isEnough(first)) return;
       timer.cancel();
       socket.off("readable", onReadable);

@@ -1,5 +1,6 @@
 import type { Readable } from "node:stream";
 import { Fifo } from "../base/fifo.ts";
+import { bufferedInput } from "../ports/buffered-input.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 
 /** What a connection may bring into one turn of the event loop without waiting, and what all of them may. */
@@ -59,7 +60,7 @@ export function paceInput(socket: Readable): void {
 function takeUnread(socket: Readable): Uint8Array | null {
   // oxlint-disable-next-line no-underscore-dangle -- `readableEnded` is true only once all has been read
   const { ended } = (socket as Readable & { _readableState: { ended: boolean } })._readableState;
-  return ended || socket.readableLength <= FREE_BYTES ? null : (socket.read() as Uint8Array | null);
+  return ended || socket.readableLength <= FREE_BYTES ? null : bufferedInput(socket);
 }
 
 function isFree(socket: Readable, length: number): boolean {

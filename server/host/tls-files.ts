@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
+import { bufferedInput } from "../ports/buffered-input.ts";
 import type { Logger } from "../ports/logger.ts";
 import { CLIENT, SERVER } from "./certificate-chain.ts";
 import { CertificateJudge } from "./certificate-judge.ts";
@@ -45,6 +46,7 @@ export class ServerTls {
    * has to pass `refusalOf` then.
    */
   accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket {
+    // Node would give it to OpenSSL unseen.
     const first = bufferedInput(plain);
     const socket = new TLSSocket(plain, {
       isServer: true,
@@ -69,13 +71,6 @@ export class ServerTls {
     if (shown.length === 0) return "tls: client didn't provide a certificate";
     return this.#callerRefusal(shown, socket.remoteAddress);
   }
-}
-
-/** Takes all that has been read already: Node would give it to OpenSSL unseen. */
-function bufferedInput(socket: Socket): Buffer {
-  const chunks: Buffer[] = [];
-  while (socket.readableLength > 0) chunks.push(socket.read() as Buffer);
-  return Buffer.concat(chunks);
 }
 
 /** Opens a connection that is secured; whom it leads to is known before anything is sent. */

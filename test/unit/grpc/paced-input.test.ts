@@ -32,7 +32,8 @@ test.each([false, true])(
   async (hasEnded) => {
     const [early, late] = [randomBytes(60_000), randomBytes(hasEnded ? 0 : 100)];
     const input = new Readable({ read: () => undefined });
-    input.push(early);
+    input.push(early.subarray(0, 100));
+    input.push(early.subarray(100));
     if (hasEnded) input.push(null);
     paceInput(input);
     if (!hasEnded) for (const chunk of [late, null]) input.push(chunk);
@@ -42,6 +43,6 @@ test.each([false, true])(
       "end",
     );
     expect(Buffer.concat(parts).equals(Buffer.concat([early, late]))).toBe(true);
-    expect(parts.length).toBe(hasEnded ? 1 : 9);
+    expect(parts.length).toBe(hasEnded ? 2 : 9);
   },
 );

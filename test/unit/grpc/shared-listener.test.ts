@@ -1,6 +1,10 @@
-import { connect, type Socket } from "node:net";
-import { setTimeout } from "node:timers/promises";
+import { randomBytes } from "node:crypto";
+import { connect, Socket } from "node:net";
+import { text as textOf } from "node:stream/consumers";
+import { setImmediate as nextTurn, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
+import { firstBytes } from "../../../server/grpc/first-bytes.ts";
+import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 
@@ -66,3 +70,35 @@ test("connections that speak at once are handed over in many turns", async () =>
   await expect.poll(() => served.length).toBe(100);
   expect(mostInTurn).toBeLessThanOrEqual(32);
 });
+
+test("first bytes that have come in two chunks are both seen", async () => {
+  const socket = new Socket();
+  onTestFinished(() => void socket.destroy());
+  const first = firstBytes(socket, ({ length }) => length > 1);
+  for (const chunk of ["P", "OST"]) socket.push(chunk);
+  expect(String(await first)).toBe("POST");
+});
+
+test.each([5000, 100_000, 700_000])(
+  "a body of %i bytes that comes while its connection waits is whole",
+  async (bytes) => {
+    const { http1 } = httpServers(strictGuard, async (request, response) => void response.end(await textOf(request)));
+    const take = (socket: Socket): void => void http1.emit("connection", socket);
+    const listener = new SharedListener(
+      { guard: strictGuard, http1: take, http2: take, onRejected: () => undefined },
+      undefined,
+    );
+    await listener.listen({ host: "127.0.0.1", port: 0 });
+    onTestFinished(() => listener.stopAccepting());
+    const body = randomBytes(bytes / 2).toString("hex");
+    const isEchoed = async (): Promise<boolean> => {
+      const client = connect(listener.port(), "127.0.0.1").setNoDelay(true);
+      await setTimeout(50);
+      client.write(`POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: ${String(bytes)}\r\n\r\n`);
+      await nextTurn();
+      client.write(body);
+      return (await textOf(client)).endsWith(body);
+    };
+    expect(await Promise.all(Array.from({ length: 40 }, isEchoed))).not.toContain(false);
+  },
+);
