@@ -15,6 +15,8 @@ const TAG = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, le
 const LAST_FIELD = 6;
 const EMPTY = new Uint8Array();
 const records = new Slab();
+/** Not among the records: one of those in the cache would keep thousands of them, which nobody counts. */
+const tombstones = new Slab();
 
 /**
  * A record's bytes: mvccpb.KeyValue exactly as Go writes it, zeros left out. HashKV depends on every byte.
@@ -41,7 +43,7 @@ export function encodeRecord(key: Uint8Array, value: Uint8Array, about: RecordVe
 
 /** A deletion's record: the key alone. */
 export function encodeTombstone(key: Uint8Array): Uint8Array {
-  const writer = new WireWriter(records.take(bytesFieldSize(key)));
+  const writer = new WireWriter(tombstones.take(bytesFieldSize(key)));
   writer.bytesField(TAG.key, key);
   return writer.buffer;
 }

@@ -67,3 +67,9 @@ test("a record without its value is the record of the same key with an empty val
     ),
   );
 });
+
+test("a record keeps no tombstone in memory", () => {
+  const key = Uint8Array.of(1);
+  const record = encodeRecord(key, key, { createRevision: 1, modRevision: 1, version: 1, lease: 0n });
+  expect(encodeTombstone(key).buffer).not.toBe(record.buffer);
+});
