@@ -82,7 +82,7 @@ class LeveldownStore implements Store {
   readonly #care: StoreCare | undefined;
   readonly #reads = new Gate(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
-  readonly #heldFiles: HeldFiles | undefined;
+  #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
   /** For all writes of one slice; a large one would leave its memory in it for good. */
   #smallBatch: LeveldownBatch;
@@ -99,7 +99,12 @@ class LeveldownStore implements Store {
     this.#database = database;
     this.#smallBatch = new LeveldownBatch(database);
     this.#care = care;
-    this.#heldFiles = care && new HeldFiles(folder, { ...HOLDING, maxFiles: openFilesMax() * HELD_FILES_SHARE });
+    this.#holdFiles();
+  }
+
+  #holdFiles(): void {
+    if (!this.#care) return;
+    this.#heldFiles = new HeldFiles(this.#folder, { ...HOLDING, maxFiles: openFilesMax() * HELD_FILES_SHARE });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -242,12 +247,14 @@ class LeveldownStore implements Store {
   async #reopen(): Promise<void> {
     await this.#endScans();
     await settle("close", this.#folder, (done) => this.#database.close(done));
-    await this.#heldFiles?.look();
+    // The opening deletes half-written files, needs their room, and uses their names again.
+    await this.#heldFiles?.stop();
     await this.#care?.spare.release();
     this.#database = await openDatabase(this.#folder, DATABASE);
     this.#smallBatch = new LeveldownBatch(this.#database);
     // What had filled the disk may have been our own half-written files.
     this.#care?.spare.hold();
+    this.#holdFiles();
   }
 
   async #endScans(): Promise<void> {
