@@ -104,7 +104,8 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#isEnding) return;
+    // A destroyed socket cannot be paused, and hands on all that it had read.
+    if (this.#isEnding || this.socket.destroyed) return;
     this.#connection.receive(plainBytes(chunk));
     this.#advance();
   }

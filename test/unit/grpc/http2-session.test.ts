@@ -87,6 +87,15 @@ test("a slice of what a client has sent does not keep the rest", () => {
   expect(onData.mock.calls[0]?.[1].slice(0, 1).buffer.byteLength).toBe(1);
 });
 
+test("a socket that is destroyed is read no further, though Node hands on what it had", () => {
+  const { socket, events } = newSession();
+  socket.emit("data", GREETING);
+  socket.destroy();
+  socket.emit("data", request(0));
+  vi.runAllTimers();
+  expect(events.streams.size).toBe(0);
+});
+
 /** Connections whose requests take so long each; `handled` has their names in the order in which that was. */
 function costlySessions() {
   let nowMs = 0;
