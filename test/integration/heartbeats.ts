@@ -21,7 +21,7 @@ collection of garbage, one after the other, while 200 writes a second go on. A l
 
   --keys N        keys of 1 KiB (default 1000000, about 1 GiB)
   --only TEXT     works whose name has the text
-  --thread        with a thread for consensus; without it a few works miss 50 ms in most runs
+  --thread        with a thread for consensus; without it one or two works miss 50 ms in most runs
   --late-ms N     another limit than 50 ms
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
