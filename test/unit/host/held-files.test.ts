@@ -1,7 +1,8 @@
-import { readdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { HeldFiles, type HeldFilesOptions } from "../../../server/host/held-files.ts";
+import { openFilesIn } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const NAMES = ["000009.ldb", "000010.log", "1000000.ldb", "CURRENT", "LOCK", "MANIFEST-000002"];
@@ -12,17 +13,6 @@ function hold(options: Partial<HeldFilesOptions> = {}) {
   const files = new HeldFiles(folder, { maxFiles: 10, leastFreeBytes: 0, lookEveryMs: 60_000, ...options });
   onTestFinished(() => files.stop());
   return { folder, files, opened: () => openFilesIn(folder) };
-}
-
-function openFilesIn(folder: string): readonly string[] {
-  const paths = readdirSync("/proc/self/fd").flatMap((descriptor) => {
-    try {
-      return readlinkSync(`/proc/self/fd/${descriptor}`);
-    } catch {
-      return [];
-    }
-  });
-  return paths.flatMap((path) => (path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : [])).toSorted();
 }
 
 test("tables and logs are held, and nothing else; a deleted one until the next look", async () => {
