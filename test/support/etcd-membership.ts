@@ -58,13 +58,18 @@ export class MembershipDriver {
     return member;
   }
 
-  /** Gives a learner its vote, as soon as it has caught up. */
+  /** Gives a learner its vote, as soon as it has caught up. Resolves when it knows so itself: until then it refuses most calls. */
   async promote(learner: ClusterMember): Promise<void> {
     const id = await this.idOf(learner);
     await this.#anywhere(
       `${learner.name} is promoted`,
       (client) => client.call(ClusterService.method.memberPromote, { ID: id }, CALL_TIMEOUT_MS),
       "can only promote a learner member",
+    );
+    await waitUntil(
+      `${learner.name} has applied its promotion`,
+      async () => ((await learner.client.status(CALL_TIMEOUT_MS)).isLearner ? undefined : true),
+      { timeoutMs: CHANGE_TIMEOUT_MS },
     );
   }
 
