@@ -325,7 +325,7 @@ async function wipedDisk(world: World): Promise<void> {
     running.memberId === hexId(id) && ids.includes(id) && !ids.includes(old) && ids.length === 3,
     `it has taken the place of ${hexId(old)} as ${hexId(id)}`,
   );
-  verdicts.check(await hasKeys(third, "a"), "it has all the data");
+  verdicts.check(await hasKeysSoon(third, "a"), "it has all the data");
   await agree(world, "after the disk was replaced");
 }
 

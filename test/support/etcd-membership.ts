@@ -18,13 +18,21 @@ export class MembershipDriver {
     this.#cluster = cluster;
   }
 
-  /** The members as one of them knows them. */
-  list(): Promise<readonly Member[]> {
+  /** The members after every change that has been answered. Needs a quorum. */
+  async list(): Promise<readonly Member[]> {
+    const { members } = await this.#anywhere("the member list", (client) =>
+      client.call(ClusterService.method.memberList, { linearizable: true }, CALL_TIMEOUT_MS),
+    );
+    return members;
+  }
+
+  /** The members as one of them knows them, which may be behind or removed. */
+  #known(): Promise<readonly Member[]> {
     return this.#anywhere("the member list", async (client) => (await client.members(1000)).members);
   }
 
   async idOf(member: ClusterMember): Promise<bigint> {
-    const found = (await this.list()).find(({ peerURLs }) => peerURLs.includes(member.peerUrl));
+    const found = (await this.#known()).find(({ peerURLs }) => peerURLs.includes(member.peerUrl));
     if (!found) throw new Error(`${member.name} is not in the cluster`);
     return found.ID;
   }
@@ -49,6 +57,7 @@ export class MembershipDriver {
           (client) => client.call(ClusterService.method.memberAdd, { peerURLs: [peerUrl], isLearner }, CALL_TIMEOUT_MS),
           "Peer URLs already exists",
         );
+        await this.#announced(peerUrl);
         return this.#others(peerUrl);
       },
       { binary },
@@ -102,7 +111,7 @@ export class MembershipDriver {
     await waitUntil(
       `${successor.name} takes the place of ${member.name}`,
       async () => {
-        const members = await this.list();
+        const members = await this.#known();
         const isDone = !members.some(({ ID }) => ID === memberId);
         if (isDone) return true;
         // The answer may be lost with the leader that is replaced: then the list tells, the next time round.
@@ -123,9 +132,24 @@ export class MembershipDriver {
     return successor;
   }
 
+  /** Waits until every voter that runs lists a new member: that one asks any of them once, and ends if it is not listed. */
+  async #announced(peerUrl: string): Promise<void> {
+    for (const voter of this.#cluster.members) {
+      await waitUntil(
+        `${voter.name} knows of ${peerUrl}`,
+        async () => {
+          if (!voter.isRunning || (await voter.client.status(CALL_TIMEOUT_MS)).isLearner) return true;
+          const { members } = await voter.client.members(CALL_TIMEOUT_MS);
+          return members.find(({ peerURLs }) => peerURLs.includes(peerUrl));
+        },
+        { timeoutMs: CHANGE_TIMEOUT_MS },
+      );
+    }
+  }
+
   /** Names and URLs of all but one, as `--initial-cluster` takes them. */
   async #others(peerUrl: string): Promise<readonly { readonly name: string; readonly peerUrl: string }[]> {
-    const members = await this.list();
+    const members = await this.#known();
     return members
       .flatMap((member) => member.peerURLs.map((url) => ({ name: member.name, peerUrl: url })))
       .filter((member) => member.peerUrl !== peerUrl);
@@ -143,7 +167,7 @@ export class MembershipDriver {
           return await ask(member.client);
         } catch (error) {
           // An attempt before this one was cut off from its answer.
-          if (done !== undefined && turn > 1 && details(error).includes(done)) return (await this.list()) as T;
+          if (done !== undefined && turn > 1 && details(error).includes(done)) return (await this.#known()) as T;
           throw error;
         }
       },

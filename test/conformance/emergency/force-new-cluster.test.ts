@@ -15,6 +15,8 @@ test("of three members one goes on alone with all the data, and stays alone", as
   for (let i = 0; i < 20; i++) etcdctl("put", `key${String(i)}`, `value${String(i)}`);
   // There is a learner to forget, too.
   etcdctl("member", "add", "learner", "--learner", "--peer-urls=http://127.0.0.1:1");
+  // The two others may have acknowledged all that without it.
+  await cluster.member(0).client.range({ key: Buffer.from("key19") }, 10_000);
   await Promise.all(cluster.members.map((member) => member.kill()));
 
   const { dataDir } = cluster.member(0);

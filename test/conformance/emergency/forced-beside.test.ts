@@ -27,7 +27,7 @@ test("--force-new-cluster is refused beside a majority; one that was out of reac
   await cluster.start();
   const [forced, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await forced.kill();
-  await second.client.put("a", "", 10_000);
+  await expect.poll(() => second.client.put("a", "", 10_000)).toBeDefined();
   forced.start("--force-new-cluster");
   await forced.ended();
   expect(forced.exit).toBe(1);

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { details } from "../../support/etcd-client.ts";
+import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
@@ -27,13 +28,13 @@ async function idOf({ client }: ClusterMember): Promise<bigint> {
 test.each([2, 3])(
   "%d members are not all removed, however quickly that is asked for; who stays serves",
   async (size) => {
-    const { leaderFirst } = await started(size);
+    const { cluster, leaderFirst } = await started(size);
     await leaderFirst[0]!.client.put("key", "value");
     const ids = await Promise.all(leaderFirst.map(idOf));
     const asked = leaderFirst[0]!.client;
     await Promise.allSettled(ids.map((ID) => asked.call(memberRemove, { ID }, CALL_TIMEOUT_MS)));
-    await sleep(1000);
-    const staying = leaderFirst.filter((member) => member.isRunning);
+    const listed = await new MembershipDriver(cluster).list();
+    const staying = leaderFirst.filter((_, at) => listed.some(({ ID }) => ID === ids[at]));
     expect(staying.length).toBeGreaterThan(0);
     const { kvs } = await staying[0]!.client.range({ key: Buffer.from("key") });
     expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual(["value"]);

@@ -1,16 +1,25 @@
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
+/** Every member has the key "old" on its disk, and which logs the others have. */
 async function started(size: number): Promise<Cluster> {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   await cluster.member(0).client.put("old", "");
+  await expectKeys(cluster.members, ["old"]);
+  if (size > 1) for (const member of cluster.members) await expect.poll(() => firstLogs(member)).toHaveLength(size - 1);
   return cluster;
+}
+
+function firstLogs({ dataDir }: ClusterMember): readonly string[] {
+  const known = JSON.parse(readFileSync(join(dataDir, "member/peers.json"), "utf8")) as { first: object };
+  return Object.keys(known.first);
 }
 
 /** Its disk is replaced; its flags stay. */
@@ -68,7 +77,7 @@ test("a member with an empty disk does not help to outvote what was acknowledged
   const cluster = await started(3);
   const [wiped, holder, late] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await late.kill();
-  await holder.client.put("acknowledged", "", 10_000);
+  await expect.poll(() => holder.client.put("acknowledged", "", 10_000)).toBeDefined();
   for (const member of [wiped, holder]) await member.kill();
   wipe(wiped);
   wiped.start();
