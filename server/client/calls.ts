@@ -81,6 +81,8 @@ export async function callUnary<I extends DescMessage, O extends DescMessage>(
       const pauseMs = rounds === 0 ? 0 : Math.min(FIRST_PAUSE_MS * 2 ** (rounds - 1), MAX_PAUSE_MS);
       if (Date.now() + pauseMs >= deadline || options.signal?.aborted === true) throw error;
       await pause(pauseMs);
+      // A pause may end late. Another attempt would only say that the time is up, and not why.
+      if (Date.now() >= deadline) throw error;
     }
   }
 }

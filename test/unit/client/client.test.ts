@@ -1,11 +1,14 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Code, RpcError } from "../../../server/rpc/status.ts";
+import { pause } from "../../../server/timers/pause.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
+
+vi.mock("../../../server/timers/pause.ts", { spy: true });
 
 function clientOf(...options: ConstructorParameters<typeof Client>): Client {
   const client = new Client(...options);
@@ -123,6 +126,16 @@ test("when nobody answers, the call ends at its deadline and says so", async () 
   await expect(answer).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // Without a deadline of its own it would have ended after five seconds.
   expect(performance.now() - startMs).toBeLessThan(4500);
+});
+
+test("so it does when a pause between two attempts ends late, after the deadline", async () => {
+  const client = clientOf({ endpoints: [await refusingEndpoint()] });
+  onTestFinished(() => void vi.useRealTimers());
+  vi.mocked(pause).mockImplementationOnce(() => {
+    vi.setSystemTime(Date.now() + 61_000);
+    return Promise.resolve();
+  });
+  await expect(client.kv.range({}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: Code.UNAVAILABLE });
 });
 
 test("a stream that a member ends for want of a leader leaves it; one that the caller leaves does not", async () => {
