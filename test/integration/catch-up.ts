@@ -115,7 +115,8 @@ async function catchUp(): Promise<void> {
     await follower.kill();
     await fillKeys(leader.client, keys);
     cutter.arm();
-    isGood = await returnOf(follower, leader, cluster, cutter);
+    // The leader may have changed while the keys were written.
+    isGood = await returnOf(follower, await cluster.leader(), cluster, cutter);
   } finally {
     await cluster.destroy(values.keep || !isGood);
   }

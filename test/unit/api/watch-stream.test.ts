@@ -12,6 +12,7 @@ import { WatchCreateRequestSchema, WatchResponseSchema, type WatchResponse } fro
 import { encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes, text } from "../../support/test-machine.ts";
+import { cpuMsOf } from "../../support/cpu-time.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -111,10 +112,11 @@ test("thousands of watchers that are cancelled with thousands of events unread h
   await Promise.resolve();
   for (let event = 0; event < 25; event++) for (const sink of sinks) sink.deliver([EVENT], 2, 2);
   expect(tallies.pendingEvents).toBe(25 * WATCHERS);
-  const startMs = performance.now();
-  for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
+  const tookMs = cpuMsOf(() => {
+    for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
+  });
   // To look through the whole queue for each of them takes ten seconds.
-  expect(performance.now() - startMs).toBeLessThan(500);
+  expect(tookMs).toBeLessThan(500);
   expect(tallies.pendingEvents).toBe(25);
   read();
   await new Promise(setImmediate);

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Fifo } from "../../../server/base/fifo.ts";
+import { cpuMsOf } from "../../support/cpu-time.ts";
 
 test("what came first leaves first, also after others have left or were taken out", () => {
   const queue = new Fifo<{ readonly at: number }>();
@@ -18,11 +19,12 @@ test("what came first leaves first, also after others have left or were taken ou
   ]);
 });
 
-test("a long one is emptied in no time", { timeout: 1000 }, () => {
+test("a long one is emptied in no time", () => {
   const queue = new Fifo<object>();
   for (let at = 0; at < 200_000; at++) queue.push({});
-  const startMs = performance.now();
-  while (queue.length > 0) queue.take();
+  const tookMs = cpuMsOf(() => {
+    while (queue.length > 0) queue.take();
+  });
   // An array's `shift` needs a minute.
-  expect(performance.now() - startMs).toBeLessThan(500);
+  expect(tookMs).toBeLessThan(500);
 });

@@ -2,6 +2,7 @@ import { assert, property, array, constantFrom, tuple } from "fast-check";
 import { expect, test } from "vitest";
 import { IdMap } from "../../../server/base/id-map.ts";
 import { LargeMap } from "../../../server/base/large-map.ts";
+import { cpuMsOf } from "../../support/cpu-time.ts";
 
 const LONG = "a".repeat(16_384);
 const KEYS = Array.from({ length: 40 }, (_, at) => (at % 4 === 0 ? LONG : "") + String(at));
@@ -31,12 +32,11 @@ test("a map in parts holds what a plain one holds", () => {
   );
 });
 
-/** CPU time to fill a map, in µs. */
+/** CPU time to fill a map, in ms. */
 function costOf<K>(map: { set(key: K, value: true): unknown }, keys: readonly K[]): number {
-  const start = process.threadCpuUsage();
-  for (const key of keys) map.set(key, true);
-  const { user, system } = process.threadCpuUsage(start);
-  return user + system;
+  return cpuMsOf(() => {
+    for (const key of keys) map.set(key, true);
+  });
 }
 
 test("long keys of one length do not collide, as they do in a plain map", () => {

@@ -244,12 +244,14 @@ test.for(FORMS)(
     });
     const expired = await putOver(session, put(), { "grpc-timeout": "20m" });
     expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
+    // On a busy machine it has expired before it reached its handler.
+    const before = calls.length;
     const cancelled = call(session, "/etcdserverpb.KV/Put", { "grpc-timeout": "1000H" });
     cancelled.end(put());
-    await expect.poll(() => calls.length).toBe(2);
-    expect(calls[1]?.isCancelled).toBe(false);
+    await expect.poll(() => calls.length).toBe(before + 1);
+    expect(calls[before]?.isCancelled).toBe(false);
     cancelled.close(constants.NGHTTP2_CANCEL);
-    await expect.poll(() => calls[1]?.isCancelled).toBe(true);
+    await expect.poll(() => calls[before]?.isCancelled).toBe(true);
   },
 );
 

@@ -12,6 +12,9 @@ import { openLeveldownStore } from "../../../server/host/leveldown-store.ts";
 import { openFilesIn } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
+// Files are held only on a disk with room to spare, which the one that runs this need not be.
+vi.mock("../../../server/host/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
+
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const all: StoreRange = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: text(key), value: text(value) });

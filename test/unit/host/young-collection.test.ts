@@ -5,6 +5,15 @@ import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { collectYoungAfter } from "../../../server/host/young-collection.ts";
 
+// This process's own V8 may begin to mark at any time. The last test has the real thing, in a process of its own.
+vi.mock("../../../server/host/major-marking.ts", () => ({
+  MajorMarking: class {
+    ask(answer: (isUnderWay: boolean) => void): void {
+      setImmediate(answer, false);
+    }
+  },
+}));
+
 const MEBIBYTE = 1024 * 1024;
 
 afterEach(() => {

@@ -91,14 +91,14 @@ test("an STS server that takes a connection and stays silent is given up soon, a
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void silent.close());
   const stsEndpoint = `http://127.0.0.1:${String((silent.address() as AddressInfo).port)}`;
-  const error: unknown = await tokenCredentials(nodeDisk, { stsEndpoint, tokenFile, silenceMs: 50 })().catch(
+  const error: unknown = await tokenCredentials(nodeDisk, { stsEndpoint, tokenFile, silenceMs: 500 })().catch(
     (reason: unknown) => reason,
   );
   expect(storeErrorOf(error, { description: "bucket b", doing: "looking for k" })).toMatchObject({
     fault: "Unavailable",
     message: expect.stringContaining(`${stsEndpoint} gives no keys: `) as string,
   });
-  expect(connections).toBe(1);
+  await expect.poll(() => connections).toBe(1);
 });
 
 test("a pod that is nobody is told what to do", async () => {

@@ -3,6 +3,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { whyNoAnswer } from "../../../../operator/etcd/no-answer.ts";
 import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
 
+const silent = (): void => {};
+
 /** What is told of a peer port that answers so; undefined: nobody listens. */
 async function told(onConnection: ((socket: Socket) => void) | undefined): Promise<string> {
   const server: Server = createServer((socket) => socket.on("error", () => {}));
@@ -12,7 +14,7 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
   const url = `http://127.0.0.1:${String(typeof address === "object" ? address?.port : 0)}/`;
   if (!onConnection) await new Promise((resolve) => server.close(resolve));
   else onTestFinished(() => void server.close());
-  const error = await peerRequest(url, { timeoutMs: 50 }).then(
+  const error = await peerRequest(url, { timeoutMs: onConnection === silent ? 50 : 60_000 }).then(
     () => "an answer came",
     (reason: unknown) => reason,
   );
@@ -21,7 +23,7 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
 
 test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
   ["where nobody listens", undefined, /^x refuses the connection$/],
-  ["that says nothing", () => {}, /^x does not answer in time: its node may be down/],
+  ["that says nothing", silent, /^x does not answer in time: its node may be down/],
   ["that hangs up", (socket) => socket.destroy(), /^x breaks the connection off: .* service mesh/],
   [
     "that wants TLS",
