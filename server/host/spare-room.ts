@@ -22,7 +22,8 @@ export class SpareRoom {
   readonly #disk: Disk;
   readonly #paths: readonly string[];
   readonly #logger: Logger;
-  #isHeld = false;
+  /** Each counts by itself: one volume may have room while the other has none. */
+  readonly #held = new Set<string>();
   #making: Promise<void> | undefined;
   #timer: RunningTimer | undefined;
 
@@ -31,6 +32,10 @@ export class SpareRoom {
     this.#disk = disk;
     this.#paths = folders.map((folder) => join(folder, SPARE_FILE));
     this.#logger = logger;
+  }
+
+  get #isHeld(): boolean {
+    return this.#held.size === this.#paths.length;
   }
 
   /** Begins to hold the room, in the background; on a disk that is too full for it, later. */
@@ -51,30 +56,38 @@ export class SpareRoom {
   /** Gives the room back to the disk; false if there was none. It is held again when there is enough. */
   async release(): Promise<boolean> {
     await this.#making;
-    if (!this.#isHeld) return false;
-    this.#isHeld = false;
-    for (const path of this.#paths) await this.#disk.remove(path);
-    warnOfFullDisk(this.#logger, this.#paths);
+    const paths = [...this.#held];
+    if (paths.length === 0) return false;
+    this.#held.clear();
+    for (const path of paths) await this.#disk.remove(path);
+    warnOfFullDisk(this.#logger, paths);
     this.#later();
     return true;
   }
 
   async #make(): Promise<void> {
-    try {
-      for (const path of this.#paths) {
-        const file = await this.#disk.open(path, "write");
-        try {
-          if ((await file.size()) >= SPARE_BYTES) continue;
-          if ((await freeBytes(dirname(path))) < SPARE_BYTES + LEFT_BYTES) return this.#later();
-          await file.allocate(SPARE_BYTES);
-        } finally {
-          await file.close();
-        }
+    for (const path of this.#paths) {
+      if (this.#held.has(path)) continue;
+      try {
+        await this.#allocate(path);
+        this.#held.add(path);
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        // Somebody else may have filled the disk meanwhile, and needs what this has taken so far.
+        await this.#disk.remove(path).catch(() => undefined);
+        this.#later();
       }
-      this.#isHeld = true;
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      this.#later();
+    }
+  }
+
+  async #allocate(path: string): Promise<void> {
+    const file = await this.#disk.open(path, "write");
+    try {
+      if ((await file.size()) >= SPARE_BYTES) return;
+      if ((await freeBytes(dirname(path))) < SPARE_BYTES + LEFT_BYTES) throw new DiskError("allocate", path, noRoom());
+      await file.allocate(SPARE_BYTES);
+    } finally {
+      await file.close();
     }
   }
 

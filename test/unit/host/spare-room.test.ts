@@ -1,5 +1,5 @@
 import { existsSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/node-disk.ts";
 import { noRoom, SPARE_BYTES, sparedDisk, SpareRoom } from "../../../server/host/spare-room.ts";
@@ -11,7 +11,7 @@ import { tempFolder } from "../../support/temp-folder.ts";
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** A disk on which nothing has room as long as a file is there. */
-function fullWhile(isFull: () => boolean): Disk {
+function fullWhile(isFull: (path: string) => boolean): Disk {
   return {
     ...nodeDisk,
     open: async (path, mode) => {
@@ -19,7 +19,7 @@ function fullWhile(isFull: () => boolean): Disk {
       const write = file.write.bind(file);
       return Object.assign(file, {
         write: (buffers: readonly Uint8Array[], position: number) =>
-          isFull() ? Promise.reject(new DiskError("write", path, noRoom())) : write(buffers, position),
+          isFull(path) ? Promise.reject(new DiskError("write", path, noRoom())) : write(buffers, position),
       });
     },
   };
@@ -47,4 +47,14 @@ test("the log takes the room that was kept for it once the disk is full, and fai
   await expect(last.write([new Uint8Array(100)], 0)).rejects.toMatchObject({ isFull: true });
   await last.close();
   expect(await spare.secure(), "it is held again once there is room").toBe(true);
+});
+
+test("a disk that fills up while the room is taken gets back what was taken; another volume's room can still be released", async () => {
+  const [roomy, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
+  const disk = fullWhile((path) => path === full && statSync(path).size > 0);
+  const spare = new SpareRoom(disk, [dirname(roomy), dirname(full)], logger);
+  expect(await spare.secure()).toBe(false);
+  expect([existsSync(roomy), existsSync(full)]).toEqual([true, false]);
+  expect(await spare.release()).toBe(true);
+  expect(existsSync(roomy)).toBe(false);
 });
