@@ -22,6 +22,7 @@ export interface ScanOptions {
 export class LeveldownScan implements StoreScan {
   readonly #options: ScanOptions;
   readonly #opened: Promise<void> | undefined;
+  readonly #ended = Promise.withResolvers<void>();
   #iterator: LevelDownIterator | undefined;
   #isCut = false;
 
@@ -31,6 +32,11 @@ export class LeveldownScan implements StoreScan {
     this.#opened = options.isOpenAgain?.then(() => {
       this.#iterator = options.open();
     });
+  }
+
+  /** Resolves when LevelDB no longer keeps its snapshot. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
   }
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
@@ -80,7 +86,9 @@ export class LeveldownScan implements StoreScan {
   }
 
   #end(): Promise<void> {
-    return settle<void>("end scan", this.#options.folder, (done) => this.#iterator?.end(done));
+    return settle<void>("end scan", this.#options.folder, (done) => this.#iterator?.end(done)).finally(
+      this.#ended.resolve,
+    );
   }
 }
 

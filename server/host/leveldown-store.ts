@@ -208,6 +208,8 @@ class LeveldownStore implements Store {
     const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const before = this.#database;
     await settle("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
+    // If that fails, the files go a little later.
+    if (this.#scans.size > 0) this.#freeAfterScans().catch(() => {});
     await this.#heldFiles?.look();
     // LevelDB tells nobody that this has failed. It shows in the next write: one that deletes what is not there.
     let failure: unknown;
@@ -222,6 +224,12 @@ class LeveldownStore implements Store {
       }
     });
     if (failure !== undefined) throw failure;
+  }
+
+  /** The files that scans still read stay after a compaction, and LevelDB looks at them again only when it next writes a table. */
+  async #freeAfterScans(): Promise<void> {
+    await Promise.all([...this.#scans].map((scan) => scan.ended));
+    await this.#inOrder(() => this.#flushWriteBuffer());
   }
 
   #closedError(operation: string): DiskError {

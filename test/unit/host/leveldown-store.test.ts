@@ -317,3 +317,16 @@ test("a store that is closed refuses writes and compactions, also one that is un
   await expect(store.write([put("b", "2")], { sync: true })).rejects.toThrow("the store is closed");
   await expect(store.compact(all)).rejects.toThrow("the store is closed");
 });
+
+test("what a compaction could not free for a scan's sake is freed when that ends", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
+  await store.compact(all);
+  await store.write([put("a", "")], { sync: true });
+  const scan = store.scan(all);
+  await store.compact(all);
+  expect(await store.sizeOnDisk()).toBeGreaterThan(1_000_000);
+  await scan.close();
+  await expect.poll(() => store.sizeOnDisk()).toBeLessThan(100_000);
+  await store.close();
+});
