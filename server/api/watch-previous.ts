@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { must } from "../base/assert.ts";
+import { detached } from "../base/slab.ts";
 import { recordsOf, type Fetching } from "../mvcc/fetching.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
@@ -65,8 +66,10 @@ function sliceOf(mvcc: Mvcc, events: readonly Event[]): Slice {
 
 function* sliceWithPrevious(mvcc: Mvcc, { events, previous, known }: Slice): Fetching<readonly Event[]> {
   const found = (yield* recordsOf(mvcc, known)).values();
+  // A client that does not read holds these for long, and is counted for them alone, not for the slabs of cached records.
+  const next = (): KeyValue => decodeRecord(detached(must(found.next().value)));
   // Events are shared with other watchers: the copy gets the value.
-  return events.map((event, at) => (previous[at] ? eventWith(event, decodeRecord(must(found.next().value))) : event));
+  return events.map((event, at) => (previous[at] ? eventWith(event, next()) : event));
 }
 
 function eventWith(event: Event, prevKv: KeyValue): Event {
