@@ -1,9 +1,12 @@
 import type { RequestListener } from "node:http";
 import type { Socket } from "node:net";
 import { Fifo } from "../base/fifo.ts";
+import { after, type RunningTimer } from "../timers/after.ts";
 
 /** Requests that may wait on a connection before it is read no further. */
 const MAX_WAITING = 64;
+/** A line that has not moved for so long ends its connection: behind a watch it never will, and unread it shows no hang-up. */
+const MAX_STANDSTILL_MS = 5 * 60 * 1000;
 
 /**
  * Requests of HTTP/1.1 that come without waiting for answers are answered one after the other, as by Go's server, and others
@@ -30,9 +33,11 @@ class Line {
   readonly #waiting = new Fifo<(next: () => void) => void>();
   #isBusy = false;
   #isPaused = false;
+  #standstill: RunningTimer | undefined;
 
   constructor(socket: Socket) {
     this.#socket = socket;
+    socket.once("close", () => this.#standstill?.cancel());
   }
 
   enter(begin: (next: () => void) => void): void {
@@ -42,6 +47,7 @@ class Line {
       return;
     }
     this.#waiting.push(begin);
+    if (this.#waiting.length === 1) this.#watchStandstill();
     if (this.#waiting.length === MAX_WAITING) this.#pause();
   }
 
@@ -52,9 +58,17 @@ class Line {
 
   readonly #next = (): void => {
     if (this.#socket.destroyed) return;
-    this.#waiting.take()?.(this.#onAnswered);
+    const begin = this.#waiting.take();
+    this.#watchStandstill();
+    begin?.(this.#onAnswered);
     if (this.#isPaused && this.#waiting.length === 0) this.#resume();
   };
+
+  #watchStandstill(): void {
+    this.#standstill?.cancel();
+    if (this.#waiting.length === 0) return;
+    this.#standstill = after(MAX_STANDSTILL_MS, () => void this.#socket.destroy(), { keepsAlive: false });
+  }
 
   /** Node's server resumes a connection with every request that is read or answered: until the line is empty it may not. */
   #pause(): void {
