@@ -43,14 +43,16 @@ export class Gateway {
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
     const memory = this.#accountOf(request);
     const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
+    const leaveBody = (): void => this.#discardRest(request);
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
       call.end();
+      leaveBody();
     });
     request.setEncoding("utf8");
     const exchange: JsonExchange = {
       call,
-      requests: this.#requests(textOf(request), request.socket, call),
+      requests: this.#requests(textOf(request, leaveBody), request.socket, call),
       send: (line) => {
         if (!response.headersSent) response.writeHead(200, ANSWERED);
         return response.write(line);
@@ -71,7 +73,8 @@ export class Gateway {
         onOverhead: (bytes) => this.#options.accounts.onParsed(request.socket, bytes),
       });
     if (!connection) {
-      socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+      // Nobody reads this socket any more, so its client's end would never be seen.
+      socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 0\r\n\r\n", () => socket.destroy());
       return;
     }
     const memory = this.#accountOf(request);
@@ -98,6 +101,21 @@ export class Gateway {
       }
     }
     return jsonTexts(pieces(), maxReceiveBytes, call.memory);
+  }
+
+  /**
+   * Reads what is left of a body that nobody wants any more. Node does that only for bodies that nobody has begun to read, and a
+   * connection that is not read brings neither its next request nor its client's hang-up.
+   */
+  #discardRest(request: IncomingMessage): void {
+    if (request.readableEnded || request.listenerCount("data") > 0) return;
+    const { socket } = request;
+    // A reader that was left waiting would keep the stream from flowing.
+    request.removeAllListeners("readable");
+    request.on("data", (piece: string) => {
+      this.#options.accounts.onParsed(socket, Buffer.byteLength(piece) + FRAMING_BYTES);
+    });
+    request.resume();
   }
 
   async #unary(
@@ -161,11 +179,13 @@ export class Gateway {
 }
 
 /** The body, which the client may cut short: then nobody is left who waits for an answer. */
-async function* textOf(request: IncomingMessage): AsyncGenerator<string> {
+async function* textOf(request: IncomingMessage, onLeft: () => void): AsyncGenerator<string> {
   try {
     yield* request.iterator({ destroyOnReturn: false }) as AsyncIterable<string>;
   } catch (error) {
     throw new RpcError(Code.CANCELED, "context canceled", { cause: error });
+  } finally {
+    onLeft();
   }
 }
 

@@ -72,13 +72,13 @@ class Connection implements WebSocketConnection {
     this.#onOverhead = onOverhead;
     this.#socket = socket;
     this.#frames = new FrameReader(maxMessageBytes);
-    this.texts = new Readable({
-      objectMode: true,
-      read: () => {
-        this.#isFull = false;
-        this.#readOn();
-      },
-    });
+    const makeRoom = (): void => {
+      this.#isFull = false;
+      this.#readOn();
+    };
+    this.texts = new Readable({ objectMode: true, read: makeRoom });
+    // The method wants no more texts. They are dropped from now on: pings and the client's hang-up come behind them.
+    this.texts.once("close", makeRoom);
     socket.on("drain", () => {
       this.#readOn();
     });
@@ -145,6 +145,7 @@ class Connection implements WebSocketConnection {
     for (const message of this.#frames.push(bytes)) {
       switch (message.kind) {
         case "text":
+          if (this.texts.destroyed) break;
           overhead -= message.text.length;
           if (!this.texts.push(`${message.text}\n`)) this.#isFull = true;
           break;

@@ -43,7 +43,7 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
       // Whoever offers HTTP/2 instead is answered in HTTP/1.1, as Go does.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
-    oneAtATime(withHalfClose(handler)),
+    inTurnWithHalfClose(handler),
   );
   // Else Node ends a connection with its input, whatever the socket allows.
   Object.assign(http1, { httpAllowHalfOpen: true });
@@ -69,14 +69,21 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
  * A GET is answered after its client has closed the sending side, as `nc` does in a probe. For any other request that is a hang-up,
  * as in etcd: the call is cancelled.
  */
-function withHalfClose(handler: RequestListener): RequestListener {
-  return (request, response) => {
-    const { socket } = request;
-    if (request.method === "GET") {
-      socket.allowHalfOpen = true;
-      response.prependOnceListener("close", () => (socket.allowHalfOpen = false));
-    } else if (socket.readableEnded) return void socket.destroy();
+function inTurnWithHalfClose(handler: RequestListener): RequestListener {
+  const waiting = new WeakMap<Socket, number>();
+  const count = (socket: Socket, more: number): void => void waiting.set(socket, (waiting.get(socket) ?? 0) + more);
+  const inTurn = oneAtATime((request, response) => {
+    const { socket, method } = request;
+    count(socket, -1);
+    if (method !== "GET" && socket.readableEnded) return void socket.destroy();
+    socket.allowHalfOpen = method === "GET";
+    // Until the next one begins, and decides for itself.
+    response.prependOnceListener("close", () => (socket.allowHalfOpen = waiting.get(socket) !== 0));
     handler(request, response);
+  });
+  return (request, response) => {
+    count(request.socket, 1);
+    inTurn(request, response);
   };
 }
 

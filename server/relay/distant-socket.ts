@@ -37,6 +37,11 @@ export class DistantSocket extends Duplex implements Recipient<Reports> {
       this.bytesRead += bytes.length;
       this.push(bytes);
     },
+    ended: () => {
+      this.push(null);
+      // As a socket does: the end is told even while it is paused.
+      this.read(0);
+    },
     written: () => this.#onWritten?.(),
     request: (headers, id) => this.#session?.request(headers, id),
     data: (bytes, id) => this.#session?.data(bytes, id),
@@ -47,7 +52,7 @@ export class DistantSocket extends Duplex implements Recipient<Reports> {
   };
 
   constructor({ remoteAddress, remotePort }: Socket, tell: Tell<Orders>, protocols: Protocols) {
-    super();
+    super({ allowHalfOpen: false });
     this.remoteAddress = remoteAddress;
     this.remotePort = remotePort;
     this.#tell = tell;

@@ -58,6 +58,8 @@ export interface Reports {
   closed(): void;
   counted(counters: Counters): void;
   received(bytes: Uint8Array): void;
+  /** The client of HTTP/1.1 sends no more. Whether that is a hang-up depends on its requests. */
+  ended(): void;
   written(): void;
   request(headers: NewHeaders | number, id: number): void;
   data(bytes: Uint8Array, id: number): void;

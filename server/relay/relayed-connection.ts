@@ -91,6 +91,8 @@ export class RelayedConnection implements Recipient<Orders>, RequestEvents<numbe
     this.#account = this.#options.accounts.of(socket);
     this.#tell("opened", { protocol, tlsPeer: tlsPeerOf(socket) });
     if (protocol === "http2") return;
+    socket.allowHalfOpen = true;
+    socket.once("end", () => this.#tell("ended"));
     socket.on("data", (bytes: Buffer) => {
       socket.pause();
       this.#tell("received", bytes);

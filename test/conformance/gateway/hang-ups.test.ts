@@ -1,0 +1,96 @@
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { Cluster } from "../../support/cluster.ts";
+import { openFiles } from "../../support/open-files.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+/** More than all buffers on the way hold, so that a member which does not read it never sees what follows. */
+const REST = " ".repeat(300_000);
+const ELECTION = '{"name":"YQ=="}';
+const VERSION = "GET /version HTTP/1.1\r\nHost: a\r\n\r\n";
+
+function post(path: string, body: string): string {
+  return `POST /v3/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: ${String(body.length)}\r\n\r\n${body}`;
+}
+
+function upgrade(path: string): string {
+  const key = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13";
+  return `GET /v3/${path} HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${key}\r\n\r\n`;
+}
+
+/** A WebSocket's frame for a short text, with a mask of zeros. */
+function frame(text: string): string {
+  return `\u0081${String.fromCodePoint(0x80 + text.length)}\0\0\0\0${text}`;
+}
+
+describe.each([
+  ["in the member's thread", []],
+  ["in threads of their own", ["--connection-threads=1"]],
+])("with connections %s", (_, flags) => {
+  let cluster: Cluster;
+
+  beforeAll(async () => {
+    cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
+    await cluster.start();
+  });
+
+  afterAll(() => cluster.destroy());
+
+  function sockets(): readonly string[] {
+    return openFiles(cluster.member(0).pid).filter((target) => target.startsWith("socket:"));
+  }
+
+  /** Sends the first text, and the second when an answer has come. */
+  async function converse(first: string, second = ""): Promise<{ socket: Socket; statuses: () => string[] }> {
+    const port = Number(new URL(cluster.member(0).clientUrl).port);
+    const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true }).on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    let answers = "";
+    socket.setEncoding("latin1").on("data", (text: string) => (answers += text));
+    socket.write(first, "latin1");
+    if (second !== "") {
+      await once(socket, "data");
+      socket.write(second, "latin1");
+    }
+    return { socket, statuses: () => answers.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [] };
+  }
+
+  test.each([
+    ["a request with much behind it", post("kv/range", `{"key":"YQ=="}${REST}`), "200"],
+    ["a body that is no JSON", post("kv/put", `x ${REST}`), "400"],
+    ["a body that is too large", post("kv/put", `{"key":"YQ==","value":"${"A".repeat(9_000_000)}"}`), "429"],
+  ])("the connection serves on after %s", async (__, request, status) => {
+    const { statuses } = await converse(request, VERSION);
+    await expect.poll(statuses).toEqual([status, "200"]);
+  });
+
+  test.each([
+    ["a refused upgrade", upgrade("nothing"), "x"],
+    ["a stream of one request with much behind it", post("election/observe", ELECTION + REST), ""],
+    [
+      "a WebSocket for one request that is sent many at once",
+      upgrade("election/observe"),
+      frame(ELECTION).repeat(20_000),
+    ],
+  ])("a client that hangs up leaves no socket: %s", async (__, first, second) => {
+    const before = new Set(sockets());
+    const added = (): readonly string[] => sockets().filter((socket) => !before.has(socket));
+    const { socket } = await converse(first, second);
+    socket.end();
+    await once(socket, "close");
+    await expect.poll(added).toEqual([]);
+  });
+
+  test("requests before a half-close are answered, whenever it comes", async () => {
+    const probe = await converse(VERSION.replace("version", "health"));
+    probe.socket.end();
+    await once(probe.socket, "close");
+    expect(probe.statuses()).toEqual(["200"]);
+    const { socket, statuses } = await converse(VERSION.repeat(60));
+    await once(socket, "data");
+    socket.end();
+    await once(socket, "close");
+    expect(statuses()).toHaveLength(60);
+  });
+});
