@@ -57,10 +57,11 @@ test("who does not want the answer any more is left out, who comes when too many
   const hasher = hasherOf(10);
   const hash = await hasher.hash("password");
   const all = Array.from({ length: MAX_WAITING }, (_, at) => hasher.matches("password", hash, () => at === 0));
+  // At once: if the hashing takes a second, they are rejected before the first one is answered.
+  const others = Promise.allSettled(all.slice(1));
   await expect(hasher.matches("password", hash, wanted)).rejects.toMatchObject({ fault: "too-many-requests" });
   expect(await all[0]).toBe(true);
-  const others = await Promise.allSettled(all.slice(1));
-  expect(others.filter(({ status }) => status === "fulfilled")).toEqual([]);
+  expect((await others).filter(({ status }) => status === "fulfilled")).toEqual([]);
   expect(await hasher.matches("password", hash, wanted)).toBe(true);
 });
 
