@@ -25,6 +25,7 @@ export class SpareRoom {
   /** Each counts by itself: one volume may have room while the other has none. */
   readonly #held = new Set<string>();
   #making: Promise<void> | undefined;
+  #releasing: Promise<void> | undefined;
   #timer: RunningTimer | undefined;
 
   /** In each of the folders, which are on different volumes. */
@@ -53,16 +54,21 @@ export class SpareRoom {
     return this.#isHeld;
   }
 
-  /** Gives the room back to the disk; false if there was none. It is held again when there is enough. */
-  async release(): Promise<boolean> {
+  /** Resolves when the disk has the room back, also if somebody else has asked first. It is held again when there is enough. */
+  release(): Promise<void> {
+    return (this.#releasing ??= this.#remove().finally(() => {
+      this.#releasing = undefined;
+    }));
+  }
+
+  async #remove(): Promise<void> {
     await this.#making;
     const paths = [...this.#held];
-    if (paths.length === 0) return false;
+    if (paths.length === 0) return;
     this.#held.clear();
     for (const path of paths) await this.#disk.remove(path);
     warnOfFullDisk(this.#logger, paths);
     this.#later();
-    return true;
   }
 
   async #make(): Promise<void> {
@@ -148,7 +154,9 @@ function sparedFile(file: DiskFile, spare: Pick<SpareRoom, "release">): DiskFile
     try {
       await write();
     } catch (error) {
-      if (!(error instanceof DiskError && error.isFull && (await spare.release()))) throw error;
+      if (!(error instanceof DiskError && error.isFull)) throw error;
+      // Tried again even if there is nothing to release: the store may just have done so.
+      await spare.release();
       await write();
     }
   };

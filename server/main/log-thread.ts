@@ -91,7 +91,7 @@ export class LogThread implements LogHome {
 
   #calls(): ProcessCalls {
     return {
-      releaseSpare: async () => (await this.#spare?.release()) ?? false,
+      releaseSpare: async () => this.#spare?.release(),
       answer: (request) => must(this.#answer, "it was told to ask")(request),
     };
   }

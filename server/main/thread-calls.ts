@@ -41,7 +41,7 @@ export interface ThreadCalls {
 
 /** What the log's thread asks of the process. */
 export interface ProcessCalls {
-  /** A full disk: gives the log the room that is kept for it; false if there is none. */
-  releaseSpare(): Promise<boolean>;
+  /** A full disk: gives the log the room that is kept for it. */
+  releaseSpare(): Promise<void>;
   answer(request: SmallRequest): Promise<SmallResponse>;
 }

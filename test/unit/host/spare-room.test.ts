@@ -1,5 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/node-disk.ts";
 import { noRoom, SPARE_BYTES, sparedDisk, SpareRoom } from "../../../server/host/spare-room.ts";
@@ -55,6 +56,18 @@ test("a disk that fills up while the room is taken gets back what was taken; ano
   const spare = new SpareRoom(disk, [dirname(roomy), dirname(full)], logger);
   expect(await spare.secure()).toBe(false);
   expect([existsSync(roomy), existsSync(full)]).toEqual([true, false]);
-  expect(await spare.release()).toBe(true);
+  await spare.release();
   expect(existsSync(roomy)).toBe(false);
+});
+
+test("the log goes on when the store has met the full disk a moment before it, and releases the room", async () => {
+  const folder = tempFolder();
+  const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
+  const spare = new SpareRoom(slow, [folder], logger);
+  await spare.secure();
+  const disk = fullWhile(() => existsSync(join(folder, "spare")));
+  const segment = await sparedDisk(disk, spare).open(join(folder, "0.wal"), "create");
+  await Promise.all([spare.release(), segment.write([new Uint8Array(100)], 0)]);
+  expect(await segment.size()).toBe(100);
+  await segment.close();
 });
