@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { Disk, DiskFile } from "../ports/disk.ts";
+import { DiskError } from "../ports/disk-error.ts";
 
 /** The name of the segment to come; readers of a WAL pass over files that end so. */
 export const PREPARED_FILE = "0.tmp";
@@ -9,7 +10,7 @@ export class SegmentPreparer {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #segmentBytes: number;
-  #next: Promise<DiskFile> | undefined;
+  #next: Promise<DiskFile | undefined> | undefined;
 
   constructor(disk: Disk, folder: string, segmentBytes: number) {
     this.#disk = disk;
@@ -20,17 +21,17 @@ export class SegmentPreparer {
   /** Begins in the background, unless it has begun. */
   start(): void {
     if (this.#next) return;
-    this.#next = this.#make(true);
-    // A failure, such as a full disk, counts once the segment is needed.
+    this.#next = this.#reserve();
+    // A failure counts once the segment is needed.
     this.#next.catch(() => {});
   }
 
-  /** The next segment, under its temporary name. Space is reserved only if it was begun early enough. */
+  /** The next segment, under its temporary name. Space is reserved only if it was begun early enough, and there was room then. */
   async take(): Promise<{ readonly file: DiskFile; readonly path: string; readonly isReserved: boolean }> {
-    const isReserved = this.#next !== undefined;
-    const next = this.#next ?? this.#make(false);
+    const next = this.#next;
     this.#next = undefined;
-    return { file: await next, path: this.#path, isReserved };
+    const reserved = await next;
+    return { file: reserved ?? (await this.#make(false)), path: this.#path, isReserved: reserved !== undefined };
   }
 
   /** Removes what was prepared, also by an earlier process. */
@@ -41,11 +42,27 @@ export class SegmentPreparer {
     await this.#disk.remove(this.#path);
   }
 
+  /** Without room for all of it nothing is taken: the log and the store need what is left, and there may be more soon. */
+  async #reserve(): Promise<DiskFile | undefined> {
+    try {
+      return await this.#make(true);
+    } catch (error) {
+      if (!(error instanceof DiskError && error.isFull)) throw error;
+      await this.#disk.remove(this.#path);
+      return undefined;
+    }
+  }
+
   async #make(isReserved: boolean): Promise<DiskFile> {
     const file = await this.#disk.open(this.#path, "write");
-    await file.truncate(0);
-    if (isReserved) await file.allocate(this.#segmentBytes);
-    else await file.truncate(this.#segmentBytes);
-    return file;
+    try {
+      await file.truncate(0);
+      if (isReserved) await file.allocate(this.#segmentBytes);
+      else await file.truncate(this.#segmentBytes);
+      return file;
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
   }
 }

@@ -273,6 +273,22 @@ test("a disk too full to reserve the next segment is found out when the segment 
   expect(entries.map(({ index }) => index)).toEqual([1, 2]);
 });
 
+test("a disk that is too full for that only for a moment ends nothing, and loses no room to the attempt", async () => {
+  const { disk, wal } = await newWal();
+  disk.hook = (operation, path) => {
+    if (operation !== "allocate") return;
+    disk.hook = undefined;
+    throw new DiskError(operation, path, Object.assign(new Error("full"), { code: "ENOSPC" }));
+  };
+  await wal.append({ entries: [entry(1, 3000)], sync: true });
+  await expect.poll(() => disk.hook).toBeUndefined();
+  await expect.poll(() => disk.list(folder)).toHaveLength(1);
+  for (const index of [2, 3, 4]) await wal.append({ entries: [entry(index, 3000)], sync: true });
+  await wal.close();
+  const { entries } = await Wal.open(disk.cutPower(), folder, { from });
+  expect(entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
+});
+
 test("a log that is handed over goes on elsewhere, and takes nothing more here", async () => {
   const { disk, wal } = await newWal(200);
   for (let index = 1; index <= 9; index++)
