@@ -2,10 +2,11 @@ import type { RequestListener } from "node:http";
 import type { Socket } from "node:net";
 import { Fifo } from "../base/fifo.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
+import { sentBytes } from "./sent-bytes.ts";
 
 /** Requests that may wait on a connection before it is read no further. */
 const MAX_WAITING = 64;
-/** A line that has not moved for so long ends its connection: behind a watch it never will, and unread it shows no hang-up. */
+/** A connection that is not read shows no hang-up, and behind a watch its line never moves. It ends when nothing was sent for so long. */
 const MAX_STANDSTILL_MS = 5 * 60 * 1000;
 
 /**
@@ -67,7 +68,12 @@ class Line {
   #watchStandstill(): void {
     this.#standstill?.cancel();
     if (this.#waiting.length === 0) return;
-    this.#standstill = after(MAX_STANDSTILL_MS, () => void this.#socket.destroy(), { keepsAlive: false });
+    const sentBefore = sentBytes(this.#socket);
+    const look = (): void => {
+      if (this.#socket.isPaused() && sentBytes(this.#socket) === sentBefore) this.#socket.destroy();
+      else this.#watchStandstill();
+    };
+    this.#standstill = after(MAX_STANDSTILL_MS, look, { keepsAlive: false });
   }
 
   /** Node's server resumes a connection with every request that is read or answered: until the line is empty it may not. */

@@ -4,7 +4,7 @@ import { ClientMemory, LOOK_MS } from "../rpc/client-memory.ts";
 import type { ConnectionAccount } from "../rpc/connection-account.ts";
 import { isSecure } from "../rpc/tls-peer.ts";
 import { every, type RunningTimer } from "../timers/after.ts";
-import { socketBeneath } from "./socket-beneath.ts";
+import { sentBytes } from "./sent-bytes.ts";
 
 /** What an idle connection takes, as measured, and what TLS adds to that. */
 const SOCKET_BYTES = 8 * 1024;
@@ -90,16 +90,4 @@ export class SocketAccounts {
     const unsentBytes = Math.min(socket.writableLength, this.memory.maxCountedBytes);
     this.of(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
   }
-}
-
-interface WithHandle {
-  readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
-}
-
-/** What the kernel has taken. A socket's public counters stand still until all of a write is done, however large it is. */
-function sentBytes(socket: Socket & { readonly bytesSent?: number }): number {
-  // A stand-in for a socket in another thread is told.
-  if (socket.bytesSent !== undefined) return socket.bytesSent;
-  const { _handle: handle } = socketBeneath(socket) as WithHandle;
-  return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer, type ServerResponse } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -33,22 +33,37 @@ test("requests that come without waiting are answered in their order, and read n
   expect(waitingMax).toBeLessThan(5000);
 });
 
-test("a connection whose requests wait behind one that is never answered ends, five minutes after the last has begun", async () => {
+const STANDSTILL_MS = 5 * 60 * 1000;
+
+/** The answer that so many more requests wait behind, with timers that the test moves. */
+async function answerBefore(waiting: number): Promise<ServerResponse> {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
-  const asked: ServerResponse[] = [];
-  const server = createServer(oneAtATime((_, response) => void asked.push(response)));
+  const first = Promise.withResolvers<ServerResponse>();
+  const server = createServer(oneAtATime((_, response) => first.resolve(response)));
   await once(server.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void server.close());
   const client = connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
-  client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(3));
-  const [{ socket }] = (await once(server, "request")) as [IncomingMessage];
+  onTestFinished(() => {
+    client.destroy();
+    server.close();
+  });
+  client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(1 + waiting));
+  await first.promise;
   await nextTurn();
-  vi.advanceTimersByTime(299_000);
-  asked[0]?.end();
-  while (asked.length < 2) await nextTurn();
-  vi.advanceTimersByTime(299_000);
-  expect(socket.destroyed).toBe(false);
-  vi.advanceTimersByTime(1000);
-  expect(socket.destroyed).toBe(true);
+  return first.promise;
+}
+
+test("a connection that is read no further ends once nothing was sent on it for five minutes", async () => {
+  const response = await answerBefore(100);
+  await new Promise((resolve) => response.write("more", resolve));
+  vi.advanceTimersByTime(2 * STANDSTILL_MS - 1);
+  expect(response.req.socket.destroyed).toBe(false);
+  vi.advanceTimersByTime(1);
+  expect(response.req.socket.destroyed).toBe(true);
+});
+
+test("one that is still read may wait for ever, as for a lock", async () => {
+  const response = await answerBefore(1);
+  vi.advanceTimersByTime(10 * STANDSTILL_MS);
+  expect(response.req.socket.destroyed).toBe(false);
 });

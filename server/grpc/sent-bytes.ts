@@ -1,0 +1,14 @@
+import type { Socket } from "node:net";
+import { socketBeneath } from "./socket-beneath.ts";
+
+interface WithHandle {
+  readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
+}
+
+/** What the kernel has taken. A socket's public counters stand still until all of a write is done, however large it is. */
+export function sentBytes(socket: Socket & { readonly bytesSent?: number }): number {
+  // A stand-in for a socket in another thread is told.
+  if (socket.bytesSent !== undefined) return socket.bytesSent;
+  const { _handle: handle } = socketBeneath(socket) as WithHandle;
+  return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
+}
