@@ -91,6 +91,8 @@ class Connection implements WebSocketConnection {
     socket.once("close", () => {
       this.texts.push(null);
     });
+    // A GET that came before it may have left the socket able to stay half open.
+    socket.once("end", () => this.close());
     if (head.length > 0) this.#take(head);
   }
 

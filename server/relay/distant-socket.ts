@@ -38,6 +38,8 @@ export class DistantSocket extends Duplex implements Recipient<Reports> {
       this.push(bytes);
     },
     ended: () => {
+      // The member does not serve yet, and may not for long: probes that have given up must not pile up.
+      if (this.listenerCount("data") === 0) return void this.destroy();
       this.push(null);
       // As a socket does: the end is told even while it is paused.
       this.read(0);

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { Cluster } from "../../support/cluster.ts";
 import { openFiles } from "../../support/open-files.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+import { waitUntil } from "../../support/wait-until.ts";
 
 /** More than all buffers on the way hold, so that a member which does not read it never sees what follows. */
 const REST = " ".repeat(300_000);
@@ -22,6 +23,11 @@ function upgrade(path: string): string {
 /** A WebSocket's frame for a short text, with a mask of zeros. */
 function frame(text: string): string {
   return `\u0081${String.fromCodePoint(0x80 + text.length)}\0\0\0\0${text}`;
+}
+
+/** Closes the sending side, and waits until the member has closed its own or has reset the connection. */
+function hangUp(socket: Socket): Promise<void> {
+  return new Promise((resolve) => socket.end().once("close", () => resolve()));
 }
 
 describe.each([
@@ -67,6 +73,7 @@ describe.each([
 
   test.each([
     ["a refused upgrade", upgrade("nothing"), "x"],
+    ["a WebSocket right behind a GET", VERSION.replace("version", "health") + upgrade("watch"), ""],
     ["a stream of one request with much behind it", post("election/observe", ELECTION + REST), ""],
     [
       "a WebSocket for one request that is sent many at once",
@@ -77,20 +84,31 @@ describe.each([
     const before = new Set(sockets());
     const added = (): readonly string[] => sockets().filter((socket) => !before.has(socket));
     const { socket } = await converse(first, second);
-    socket.end();
-    await once(socket, "close");
+    await hangUp(socket);
     await expect.poll(added).toEqual([]);
   });
 
   test("requests before a half-close are answered, whenever it comes", async () => {
     const probe = await converse(VERSION.replace("version", "health"));
-    probe.socket.end();
-    await once(probe.socket, "close");
+    await hangUp(probe.socket);
     expect(probe.statuses()).toEqual(["200"]);
     const { socket, statuses } = await converse(VERSION.repeat(60));
     await once(socket, "data");
-    socket.end();
-    await once(socket, "close");
+    await hangUp(socket);
     expect(statuses()).toHaveLength(60);
   });
+});
+
+test("connections in threads of their own leave no socket while the member waits for its cluster", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2, flags: ["--connection-threads=1"] });
+  onTestFinished(() => cluster.destroy());
+  const lonely = cluster.member(0);
+  lonely.start();
+  const probe = await waitUntil("its client port is open", async () => {
+    const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
+    await once(socket, "connect");
+    return socket.resume();
+  });
+  probe.write(VERSION);
+  await hangUp(probe);
 });
