@@ -2,6 +2,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { must } from "../../server/base/assert.ts";
 import { freePorts } from "./free-ports.ts";
 import { atEnd } from "./lifetime.ts";
 
@@ -33,6 +34,7 @@ export function run(program: string, args: readonly string[], options: { readonl
 export interface RunningEtcd {
   readonly endpoint: string;
   readonly peerUrl: string;
+  readonly pid: number;
   etcdctl(...args: string[]): string;
   /** SIGTERM, or another signal. */
   stop(signal?: NodeJS.Signals): Promise<void>;
@@ -91,7 +93,7 @@ export async function startServer(
   atEnd(() => stop());
   const etcdctl = (...words: string[]): string => run(etcdBinary("etcdctl"), ["--endpoints", client, ...words]);
   await untilHealthy(client, () => (isEnded ? lastWords : undefined));
-  return { endpoint: client, peerUrl: peer, etcdctl, stop };
+  return { endpoint: client, peerUrl: peer, pid: must(etcd.pid), etcdctl, stop };
 }
 
 /** @param lastWords What the server said before it ended; undefined as long as it runs. */

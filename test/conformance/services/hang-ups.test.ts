@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { startKvorum } from "../../support/etcd-binaries.ts";
+import { openFiles } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { cut, exchanges } from "./cut-exchanges.ts";
 
@@ -15,6 +16,8 @@ const HELD = {
   etcd_server_proposals_pending: 0,
   kvorum_bugs_total: 0,
 } as const;
+/** Open files that are the member's own: the event loops of threads that hash passwords, and what the store holds. */
+const OWN_FILE = /^anon_inode:|^pipe:|\.(?:ldb|log)$/;
 
 async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
   const text = await (await fetch(`${endpoint}/metrics`)).text();
@@ -27,10 +30,11 @@ async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
 }
 
 test("a client may hang up after any byte: the member lives, and holds nothing of it", async () => {
-  const { endpoint, peerUrl } = await startKvorum(tempFolder());
+  const { endpoint, peerUrl, pid } = await startKvorum(tempFolder());
   const ports = { client: Number(new URL(endpoint).port), peer: Number(new URL(peerUrl).port) };
   const random = seededRandom(SEED);
-  const before = await metrics(endpoint);
+  const files = (): number => openFiles(pid).filter((file) => !OWN_FILE.test(file)).length;
+  const filesBefore = files();
   const cuts = exchanges().flatMap(({ port, bytes }) => {
     const all = Array.from({ length: bytes.length }, (_, at) => at + 1);
     const sampled = [...Array.from({ length: SAMPLED }, () => random.below(bytes.length) + 1), bytes.length];
@@ -52,7 +56,6 @@ test("a client may hang up after any byte: the member lives, and holds nothing o
       return Object.fromEntries(Object.keys(HELD).map((name) => [name, now.get(name)]));
     })
     .toEqual(HELD);
-  // The two that ask for metrics, and what the store has opened since.
-  const filesBefore = before.get("process_open_fds") ?? 0;
-  await expect.poll(async () => (await metrics(endpoint)).get("process_open_fds")).toBeLessThan(filesBefore + 10);
+  // Our own questions for the metrics keep a connection or two.
+  await expect.poll(files).toBeLessThan(filesBefore + 5);
 });
