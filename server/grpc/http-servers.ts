@@ -4,7 +4,7 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
 import { headBytes } from "../rpc/head-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
-import { oneAtATime } from "./one-at-a-time.ts";
+import { oneAtATime, type AnswerInTurn } from "./one-at-a-time.ts";
 import { paceInput } from "./paced-input.ts";
 import { guardRequests, type HttpAnswer } from "./guarded-requests.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
@@ -43,7 +43,7 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
       // Whoever offers HTTP/2 instead is answered in HTTP/1.1, as Go does.
       shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
     },
-    inTurnWithHalfClose(handler),
+    oneAtATime(withHalfClose(handler)),
   );
   // Else Node ends a connection with its input, whatever the socket allows.
   Object.assign(http1, { httpAllowHalfOpen: true });
@@ -69,21 +69,14 @@ export function httpServers(guard: ClientGuard, answer: HttpAnswer, accounts?: S
  * A GET is answered after its client has closed the sending side, as `nc` does in a probe. For any other request that is a hang-up,
  * as in etcd: the call is cancelled.
  */
-function inTurnWithHalfClose(handler: RequestListener): RequestListener {
-  const waiting = new WeakMap<Socket, number>();
-  const count = (socket: Socket, more: number): void => void waiting.set(socket, (waiting.get(socket) ?? 0) + more);
-  const inTurn = oneAtATime((request, response) => {
+function withHalfClose(handler: RequestListener): AnswerInTurn {
+  return (request, response, hasNext) => {
     const { socket, method } = request;
-    count(socket, -1);
     if (method !== "GET" && socket.readableEnded) return void socket.destroy();
     socket.allowHalfOpen = method === "GET";
     // Until the next one begins, and decides for itself.
-    response.prependOnceListener("close", () => (socket.allowHalfOpen = waiting.get(socket) !== 0));
+    response.prependOnceListener("close", () => (socket.allowHalfOpen = hasNext()));
     handler(request, response);
-  });
-  return (request, response) => {
-    count(request.socket, 1);
-    inTurn(request, response);
   };
 }
 

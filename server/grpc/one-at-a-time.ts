@@ -1,4 +1,4 @@
-import type { RequestListener } from "node:http";
+import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Fifo } from "../base/fifo.ts";
 import { after, type RunningTimer } from "../timers/after.ts";
@@ -9,11 +9,14 @@ const MAX_WAITING = 64;
 /** A connection that is not read shows no hang-up, and behind a watch its line never moves. It ends when nothing was sent for so long. */
 const MAX_STANDSTILL_MS = 5 * 60 * 1000;
 
+/** Answers a request whose turn has come. `hasNext` says whether another one waits behind it by now. */
+export type AnswerInTurn = (request: IncomingMessage, response: ServerResponse, hasNext: () => boolean) => void;
+
 /**
  * Requests of HTTP/1.1 that come without waiting for answers are answered one after the other, as by Go's server, and others
  * have their turn between them: a packet may hold a thousand.
  */
-export function oneAtATime(answer: RequestListener): RequestListener {
+export function oneAtATime(answer: AnswerInTurn): RequestListener {
   const lines = new WeakMap<Socket, Line>();
   return (request, response) => {
     const { socket } = request;
@@ -23,7 +26,7 @@ export function oneAtATime(answer: RequestListener): RequestListener {
     request.on("error", ignore);
     line.enter((next) => {
       response.once("close", next);
-      answer(request, response);
+      answer(request, response, line.hasNext);
     });
   };
 }
@@ -40,6 +43,8 @@ class Line {
     this.#socket = socket;
     socket.once("close", () => this.#standstill?.cancel());
   }
+
+  readonly hasNext = (): boolean => this.#waiting.length > 0;
 
   enter(begin: (next: () => void) => void): void {
     if (!this.#isBusy) {
