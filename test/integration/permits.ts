@@ -325,7 +325,8 @@ async function wipedDisk(world: World): Promise<void> {
     running.memberId === hexId(id) && ids.includes(id) && !ids.includes(old) && ids.length === 3,
     `it has taken the place of ${hexId(old)} as ${hexId(id)}`,
   );
-  verdicts.check(await hasKeysSoon(third, "a"), "it has all the data");
+  // It refuses the read until it has applied its own promotion; its first answer counts.
+  verdicts.check(await waitUntil(`${third.name} answers a read`, () => hasKeys(third, "a")), "it has all the data");
   await agree(world, "after the disk was replaced");
 }
 
