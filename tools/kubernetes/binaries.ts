@@ -3,11 +3,23 @@ import { corednsRelease, helmRelease, kubernetesRelease, versitygwRelease } from
 import { releasedEtcdBinaries } from "../etcd-binaries.ts";
 import { goBinaries, goBinary, programPath, type GoModule, type GoProgram } from "../go-binaries.ts";
 
-const RELEASES: Readonly<Record<string, string>> = { "1.37": "v1.37.3", "1.34": "v1.34.3" };
+/** One release of each supported minor version, oldest first. conda-forge has those up to 1.34. */
+const RELEASES: Readonly<Record<string, string>> = {
+  "1.29": "v1.29.4",
+  "1.30": "v1.30.3",
+  "1.31": "v1.31.4",
+  "1.32": "v1.32.3",
+  "1.33": "v1.33.4",
+  "1.34": "v1.34.3",
+  "1.35": "v1.35.12",
+  "1.36": "v1.36.8",
+  "1.37": "v1.37.3",
+};
+/** The minor versions of Kubernetes that the chart supports, oldest first. */
+export const KUBERNETES_MINORS: readonly string[] = Object.keys(RELEASES);
+export const NEWEST_KUBERNETES_MINOR = "1.37";
 /** The release of Kubernetes for demo and tests. */
-export const KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? "1.37";
-const KUBERNETES = RELEASES[KUBERNETES_MINOR];
-if (KUBERNETES === undefined) throw new Error(`KVORUM_KUBERNETES has to be ${Object.keys(RELEASES).join(" or ")}`);
+export const KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
 const VERSITYGW = "v1.8.0";
@@ -19,23 +31,31 @@ const kubernetes = (name: string, seconds: number): GoProgram => ({
 });
 const VERSION = "k8s.io/component-base/version";
 
-const KUBERNETES_MODULE: GoModule = {
-  name: `kubernetes-${KUBERNETES_MINOR}`,
-  hasOwnFolder: true,
-  require: [`k8s.io/kubernetes@${KUBERNETES}`],
-  staging: `k8s.io/kubernetes@${KUBERNETES}`,
-  ldflags: `-s -w -X ${VERSION}.gitVersion=${KUBERNETES} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${KUBERNETES_MINOR.slice(2)}`,
-  released: kubernetesRelease(KUBERNETES),
-  conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${KUBERNETES.slice(1)}`),
-  builds: [
-    kubernetes("kube-apiserver", 220),
-    kubernetes("kube-controller-manager", 30),
-    kubernetes("kube-scheduler", 10),
-    kubernetes("kubelet", 40),
-    kubernetes("kube-proxy", 10),
-    kubernetes("kubectl", 30),
-  ],
-};
+/** Kubernetes' own programs of one minor version, and where to get them. */
+export function kubernetesModule(minor: string): GoModule {
+  const release = RELEASES[minor];
+  if (release === undefined)
+    throw new Error(`Kubernetes ${minor} is not supported: KVORUM_KUBERNETES takes ${KUBERNETES_MINORS.join(", ")}`);
+  return {
+    name: `kubernetes-${minor}`,
+    hasOwnFolder: true,
+    require: [`k8s.io/kubernetes@${release}`],
+    staging: `k8s.io/kubernetes@${release}`,
+    ldflags: `-s -w -X ${VERSION}.gitVersion=${release} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${minor.slice(2)}`,
+    released: kubernetesRelease(release),
+    conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
+    builds: [
+      kubernetes("kube-apiserver", 220),
+      kubernetes("kube-controller-manager", 30),
+      kubernetes("kube-scheduler", 10),
+      kubernetes("kubelet", 40),
+      kubernetes("kube-proxy", 10),
+      kubernetes("kubectl", 30),
+    ],
+  };
+}
+
+const KUBERNETES_MODULE = kubernetesModule(KUBERNETES_MINOR);
 
 const MODULES: readonly GoModule[] = [
   KUBERNETES_MODULE,
@@ -87,6 +107,11 @@ export function s3GatewayBinary(): string {
 /** One program alone, for those who start no whole Kubernetes. */
 export function kubernetesBinary(name: string): string {
   return goBinary(MODULES, name);
+}
+
+/** One of Kubernetes' own programs of the given minor version, whatever KVORUM_KUBERNETES says. */
+export function kubernetesBinaryOf(minor: string, name: string): string {
+  return goBinary([kubernetesModule(minor)], name);
 }
 
 if (process.argv[1] === import.meta.filename) console.log(kubernetesBinaries());
