@@ -18,6 +18,7 @@ that this started goes at the end; one that ran before stays.
   --all               every scenario; otherwise the main ones (${SHORT.map(({ id }) => id).join(", ")})
   --scenario ID,…     these alone
   --plain             clusters without TLS and authentication, where the scenario does not say how they are
+  --judge-time        fail on slow starts, long write gaps and low write rates; otherwise they are only reported
   --keep              keep the namespaces, and the cluster
   --installed         with the image and the operator that are there
   --image-from FOLDER build the image from another checkout, which nobody edits meanwhile
@@ -29,6 +30,7 @@ const { values } = parseArgs({
     all: { type: "boolean", default: false },
     scenario: { type: "string", multiple: true, default: [] },
     plain: { type: "boolean", default: false },
+    "judge-time": { type: "boolean", default: false },
     keep: { type: "boolean", default: false },
     installed: { type: "boolean", default: false },
     "image-from": { type: "string" },
@@ -72,7 +74,7 @@ async function prepare(): Promise<Stage> {
   const operator = new OperatorDeployment(reader);
   const image = values.installed ? KVORUM_IMAGE : await install(operator);
   console.log(`the cluster runs and the operator is installed (${seconds(startMs)} s)`);
-  return { reader, operator, verdicts, image, isPlain: values.plain };
+  return { reader, operator, verdicts, image, isPlain: values.plain, judgesTime: values["judge-time"] };
 }
 
 async function install(operator: OperatorDeployment): Promise<string> {

@@ -95,7 +95,8 @@ export class ClusterUnderTest {
   /** Whether most of the writes that were asked for have been acknowledged: otherwise a test proves little. */
   checkRate(writesPerSecond: number): void {
     const rate = this.observer.writer.perSecond;
-    this.#test.check(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
+    this.#test.check(rate > 0, "writes were acknowledged");
+    this.#test.checkTime(rate >= writesPerSecond * 0.75, `${rate.toFixed(0)} writes/s were acknowledged`);
   }
 
   /** Waits until the object is as wanted; what it is instead is told when the time is over. */

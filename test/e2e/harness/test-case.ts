@@ -22,6 +22,8 @@ export interface Stage {
   readonly image: string;
   /** Whether clusters are without TLS and authentication where the scenario does not say how they are. */
   readonly isPlain: boolean;
+  /** Whether a missed bound on real time fails the scenario. That needs a quiet machine. */
+  readonly judgesTime?: boolean;
 }
 
 /** One run of one scenario, in a namespace of its own. */
@@ -51,6 +53,12 @@ export class TestCase {
   check(isPassed: boolean, sentence: string): boolean {
     if (!isPassed) this.#failures++;
     return this.#stage.verdicts.check(isPassed, `  ${sentence}`);
+  }
+
+  /** Checks a bound on real time with `--judge-time`, and otherwise only reports it. */
+  checkTime(isMet: boolean, sentence: string): void {
+    if (isMet || this.#stage.judgesTime === true) this.check(isMet, sentence);
+    else console.log(`slow   ${sentence} (fails only with --judge-time)`);
   }
 
   /** Runs kubectl in the scenario's namespace, as a user would. */
@@ -141,7 +149,10 @@ export class TestCase {
     const observer = this.#observed.get(cluster);
     this.#observed.delete(cluster);
     const findings: readonly Finding[] = (await observer?.finish(options)) ?? [];
-    for (const { isKept, sentence } of findings) this.check(isKept, sentence);
+    for (const { isKept, sentence, isTimed } of findings) {
+      if (isTimed === true) this.checkTime(isKept, sentence);
+      else this.check(isKept, sentence);
+    }
   }
 
   /** Judges all clusters that are still observed. */

@@ -7,7 +7,7 @@ const NOTICED_AFTER_MS = 10_000;
  * I7: the status does not say Available=True while linearizable reads have failed for more than ten seconds, and it is
  * never about a generation that the spec has not reached.
  */
-export function honestStatus(looks: readonly Look[]): readonly string[] {
+export function honestStatus(looks: readonly Look[], noticedAfterMs: number = NOTICED_AFTER_MS): readonly string[] {
   const violations: string[] = [];
   let failingSince: Look | undefined;
   let isTold = false;
@@ -23,7 +23,7 @@ export function honestStatus(looks: readonly Look[]): readonly string[] {
     else failingSince ??= look;
     if (!failingSince || isTold || !look.isAvailable) continue;
     const failedMs = look.atMs - failingSince.atMs;
-    if (failedMs <= NOTICED_AFTER_MS) continue;
+    if (failedMs <= noticedAfterMs) continue;
     isTold = true;
     violations.push(`${at}: Available is True although no read has succeeded for ${(failedMs / 1000).toFixed(1)} s`);
   }

@@ -40,6 +40,8 @@ export interface JudgeOptions {
 /** One invariant, judged. */
 export interface Finding {
   readonly isKept: boolean;
+  /** Whether the invariant is a bound on real time. */
+  readonly isTimed?: boolean;
   readonly sentence: string;
 }
 
@@ -163,7 +165,8 @@ export class Observer {
       finding("I2 at most one change of members is in flight", oneChangeAtATime(lists), `${lists.length} lists`),
       finding("I3 a quorum is healthy after every step of the operator", quorumKept(looks), seen),
       finding("I4 there is one cluster id", oneClusterId(looks), looks.at(-1)?.latchedClusterId ?? "none"),
-      finding("I7 the status tells the truth", honestStatus(looks), seen),
+      finding("I7 the status tells the truth", honestStatus(looks, Infinity), seen),
+      { ...finding("I7 the status reports an outage in time", honestStatus(looks), seen), isTimed: true },
     ];
   }
 

@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** An image that there is not: the first pod halts the rollout, and the former image heals it. */
 export const badImage: Scenario = {
-  id: "21",
+  id: "bad-image",
   title: "roll out an image that does not exist, and take it back",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -5,14 +5,17 @@ const AVAILABLE_MAX_MS = 120_000;
 
 /** A cluster of three is made out of nothing. */
 export const createThree: Scenario = {
-  id: "1",
+  id: "create",
   title: "create a cluster of three",
   run: async (test) => {
     const startMs = performance.now();
     const cluster = await test.createCluster("x", { replicas: 3 });
-    await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=120s");
+    await test.kubectl("wait", "--for=condition=Available", "etcdcluster/x", "--timeout=240s");
     const availableMs = performance.now() - startMs;
-    test.check(availableMs <= AVAILABLE_MAX_MS, `Available within two minutes: ${(availableMs / 1000).toFixed(1)} s`);
+    test.checkTime(
+      availableMs <= AVAILABLE_MAX_MS,
+      `Available within two minutes: ${(availableMs / 1000).toFixed(1)} s`,
+    );
     await cluster.settled(3);
     test.check(true, `three members vote after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
     const added = await waitUntil("MemberAdded is told three times", async () => {

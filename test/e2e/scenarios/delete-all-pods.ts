@@ -2,7 +2,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** All pods are deleted at once. */
 export const deleteAllPods: Scenario = {
-  id: "16",
+  id: "delete-all-pods",
   title: "delete all three pods at once",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -6,7 +6,7 @@ const GONE_LIMIT_MS = 180_000;
 
 /** Clusters are deleted under each policy. */
 export const deleteCluster: Scenario = {
-  id: "38",
+  id: "delete-cluster",
   title: "delete clusters that say Retain, Delete and SnapshotThenDelete",
   needsS3: true,
   run: async (test) => {

@@ -2,7 +2,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** A pod is deleted and comes back as the member that it was. */
 export const deletePod: Scenario = {
-  id: "12",
+  id: "delete-pod",
   title: "delete a pod",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

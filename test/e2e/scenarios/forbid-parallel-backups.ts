@@ -6,7 +6,7 @@ const SKIPPED = 2;
 
 /** A backup takes longer than the schedule's minute: the next ones are skipped, and counted. */
 export const forbidParallelBackups: Scenario = {
-  id: "32",
+  id: "slow-backup",
   title: "a schedule of every minute while a backup takes three",
   needsS3: true,
   run: async (test) => {

@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** Three members sleep and wake up as themselves. */
 export const hibernateAndResume: Scenario = {
-  id: "8",
+  id: "hibernate",
   title: "3 → 0 → 3",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -4,7 +4,7 @@ const GAP_MAX_MS = 1000;
 
 /** The member that has to go leads. */
 export const leaderLeaves: Scenario = {
-  id: "6",
+  id: "leader-leaves",
   title: "3 → 1 while the last member leads",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 100 });

@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** A pod and its claim are deleted: the member is replaced in place. */
 export const loseDisk: Scenario = {
-  id: "13",
+  id: "lose-disk",
   title: "delete a pod and its claim",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -2,7 +2,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** Six members join after one edit, one after the other. */
 export const oneToSeven: Scenario = {
-  id: "3",
+  id: "one-to-seven",
   title: "1 → 7 in one edit",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 });

@@ -58,7 +58,7 @@ function operatorKilled(interruption: Interruption): Scenario {
 
 /** Killed after MemberAdd: the pod joins under the very id. */
 export const killedWhileScalingUp = operatorKilled({
-  id: "9",
+  id: "kill-scale-up",
   title: "3 → 5",
   failpoint: "after-add-learner",
   act: (_, cluster) => cluster.scale(5),
@@ -68,7 +68,7 @@ export const killedWhileScalingUp = operatorKilled({
 
 /** Killed after MemberRemove: pod and claim go, and the removed member does not come back. */
 export const killedWhileScalingDown = operatorKilled({
-  id: "10",
+  id: "kill-scale-down",
   title: "3 → 1",
   failpoint: "after-remove-member",
   act: (_, cluster) => cluster.scale(1),

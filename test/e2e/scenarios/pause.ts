@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** While a cluster is paused nothing is changed, and the status goes on. */
 export const pause: Scenario = {
-  id: "39",
+  id: "pause",
   title: "pause, edit the spec and delete a pod",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

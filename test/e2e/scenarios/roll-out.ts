@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** A flag changes: followers restart first, the leader last. */
 export const rollOut: Scenario = {
-  id: "20",
+  id: "rollout",
   title: "change a flag of the server",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

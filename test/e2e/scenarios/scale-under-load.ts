@@ -7,7 +7,7 @@ const SIZES = [3, 5, 3, 1] as const;
 
 /** From one to five and back under 200 writes a second. */
 export const scaleUnderLoad: Scenario = {
-  id: "2",
+  id: "scale",
   title: "1 → 3 → 5 → 3 → 1 under 200 writes/s",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 1 }, { writesPerSecond: WRITES_PER_SECOND });
@@ -17,7 +17,7 @@ export const scaleUnderLoad: Scenario = {
       await cluster.scale(size);
       const time = await cluster.settled(size);
       const gapMs = cluster.observer.writer.longestGapMs(fromMs);
-      test.check(gapMs <= GAP_MAX_MS, `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`);
+      test.checkTime(gapMs <= GAP_MAX_MS, `to ${String(size)} in ${time}, longest write gap ${gapMs.toFixed(0)} ms`);
     }
     const [claims, members] = [await cluster.claims(), cluster.observer.everMembers()];
     test.check(claims.size === 1 && claims.has("data-x-0"), `one claim is left: ${[...claims.keys()].join(", ")}`);
@@ -28,6 +28,6 @@ export const scaleUnderLoad: Scenario = {
     });
     const gapMs = cluster.observer.writer.longestGapMs();
     cluster.checkRate(WRITES_PER_SECOND);
-    test.check(gapMs <= GAP_MAX_MS, `longest write gap of all: ${gapMs.toFixed(0)} ms`);
+    test.checkTime(gapMs <= GAP_MAX_MS, `longest write gap of all: ${gapMs.toFixed(0)} ms`);
   },
 };

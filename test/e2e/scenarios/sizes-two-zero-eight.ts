@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** Sizes that are allowed with a warning, not at all, and 0. */
 export const sizesTwoZeroEight: Scenario = {
-  id: "7",
+  id: "sizes",
   title: "sizes 8, 2 and 0",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });

@@ -3,7 +3,7 @@ import type { Scenario } from "../harness/scenario.ts";
 
 /** The size is taken back while a member is joining. */
 export const targetChangedMidway: Scenario = {
-  id: "4",
+  id: "scale-and-revert",
   title: "3 → 5, and back to 3 while a member learns",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
