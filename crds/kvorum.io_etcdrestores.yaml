@@ -331,20 +331,28 @@ spec:
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
+                            minLength: 1
                             maxLength: 32
-                            x-kubernetes-validations:
-                              - rule: isQuantity(string(self))
-                                message: must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            pattern: ^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                          x-kubernetes-validations:
+                            - rule: "!('cpu' in self) || isQuantity(string(self['cpu']))"
+                              message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
+                              message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
                           description: "What a node must have free, such as cpu: 500m and memory: 1Gi."
                         limits:
                           type: object
                           maxProperties: 16
                           additionalProperties:
                             x-kubernetes-int-or-string: true
+                            minLength: 1
                             maxLength: 32
-                            x-kubernetes-validations:
-                              - rule: isQuantity(string(self))
-                                message: must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            pattern: ^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                          x-kubernetes-validations:
+                            - rule: "!('cpu' in self) || isQuantity(string(self['cpu']))"
+                              message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
+                              message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
                           description: What it may use at most. Too little memory ends the process.
                     scheduling:
                       type: object

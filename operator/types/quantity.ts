@@ -12,6 +12,9 @@ export const QUANTITY = {
   ],
 } as const satisfies Schema;
 
+/** Matches every string that CEL's `isQuantity` accepts, odd ones such as `1.` included. */
+export const QUANTITY_PATTERN = "^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$";
+
 const QUANTITY_FORM = /^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:([KMGTPE]i)|([numkMGTPE])|[eE](-?[0-9]{1,2}))?$/;
 
 const FACTORS: Readonly<Record<string, number>> = {

@@ -1,4 +1,4 @@
-import { QUANTITY } from "./quantity.ts";
+import { QUANTITY, QUANTITY_PATTERN } from "./quantity.ts";
 import type { Schema } from "./schema.ts";
 
 const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
@@ -89,10 +89,19 @@ export const SCHEDULING = {
   },
 } as const satisfies Schema;
 
+/**
+ * Kubernetes 1.30 to 1.33 ignore maxLength when they estimate the cost of a CEL rule on an int-or-string, and refuse a CRD
+ * with such a rule on 16 values. So a pattern checks every value, and a rule adds a readable message for the usual ones.
+ * The rule indexes the map because those versions find no size bound for `self.cpu`.
+ */
 const RESOURCE_LIST = {
   type: "object",
   maxProperties: 16,
-  additionalProperties: QUANTITY,
+  additionalProperties: { "x-kubernetes-int-or-string": true, minLength: 1, maxLength: 32, pattern: QUANTITY_PATTERN },
+  "x-kubernetes-validations": ["cpu", "memory"].map((name) => ({
+    rule: `!('${name}' in self) || isQuantity(string(self['${name}']))`,
+    message: `${name} ${QUANTITY["x-kubernetes-validations"][0].message}`,
+  })),
 } as const satisfies Schema;
 
 /** `spec.resources`: what a member's container asks for and may use. */

@@ -165,6 +165,11 @@ const CLUSTERS: readonly InvalidRow[] = [
     'spec.server.extraArgs[1]: Duplicate value: {"name":"max-txn-ops"}',
   ),
   row(
+    "a limit of a rarer resource that is no quantity",
+    cluster({ resources: { limits: { "ephemeral-storage": "1GB" } } }),
+    "spec.resources.limits.ephemeral-storage in body should match",
+  ),
+  row(
     "a request that is no quantity",
     cluster({ resources: { requests: { memory: "lots" } } }),
     "must be a quantity such as 500m, 2, 512Mi or 10Gi",

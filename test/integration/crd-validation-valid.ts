@@ -10,6 +10,12 @@ import {
   type Manifest,
 } from "./crd-validation-manifests.ts";
 
+const ODD_QUANTITIES = Object.fromEntries(
+  [2, "2", "+2", "-2", "1.", ".5", "1.5Gi", "100n", "100u", "1k", "1E", "1Ei", "1e3", "1E+3", "1e-3", "007"].map(
+    (quantity, at) => [`example.com/r${String(at)}`, quantity],
+  ),
+);
+
 const WHOLE_CLUSTER = {
   replicas: 5,
   version: "0.2.0-rc.1",
@@ -155,6 +161,7 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     "a store with a key",
     store({ persistentVolumeClaim: { claimName: "backups" }, encryption: { keySecretRef: { name: "key" } } }, "s-key"),
   ],
+  ["16 resources, in every form of a quantity", cluster({ resources: { limits: ODD_QUANTITIES } }, "quantities")],
   ["a restore of a backup", restore()],
   [
     "a restore of a snapshot into a larger cluster",

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { ETCD_BACKUP_SCHEDULE_SPEC } from "../../operator/types/etcd-backup-schedule.ts";
 import { ETCD_CLUSTER_SPEC } from "../../operator/types/etcd-cluster-spec.ts";
 import { ETCD_RESTORE_SPEC } from "../../operator/types/etcd-restore.ts";
+import { QUANTITY_PATTERN } from "../../operator/types/quantity.ts";
 import { fillDefaults } from "../../operator/types/schema-defaults.ts";
 import { setCondition } from "../../operator/types/condition.ts";
 import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
@@ -18,8 +19,8 @@ import { checkBuiltObjects } from "./crd-validation-objects.ts";
  * sentence that its row names and with no other complaint; what is valid is taken; every field explains itself; the scale
  * subresource works; and what the operator builds out of a cluster is taken too.
  */
-/** What the API server adds to a complaint by itself: rules that it did not come to, and the scale subresource's view. */
-const ECHOES = [": some validation rules were not checked", "* .spec.replicas: Invalid value"];
+/** What the API server adds to a complaint: rules that it did not come to, the scale subresource's view, a quantity's pattern. */
+const ECHOES = [": some validation rules were not checked", "* .spec.replicas: Invalid value", QUANTITY_PATTERN];
 const COMPLAINT = /: (?:Invalid value|Unsupported value|Required value|Duplicate value|Too long|Too many|Forbidden): /;
 
 const verdicts = new Verdicts();

@@ -3,7 +3,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { kubernetesBinaries, kubernetesPath } from "../../tools/kubernetes/binaries.ts";
+import { releasedEtcdBinaries } from "../../tools/etcd-binaries.ts";
+import { KUBERNETES_MINOR, kubernetesBinaryOf } from "../../tools/kubernetes/binaries.ts";
 import { freePorts } from "./free-ports.ts";
 import { waitUntil } from "./wait-until.ts";
 
@@ -32,17 +33,19 @@ export class BareApiServer {
     this.#kubectl = kubectl;
   }
 
-  static async start(): Promise<BareApiServer> {
-    const bin = kubernetesBinaries();
+  static async start(minor = KUBERNETES_MINOR): Promise<BareApiServer> {
+    const bin = releasedEtcdBinaries();
+    const apiServer = kubernetesBinaryOf(minor, "kube-apiserver");
+    const kubectl = kubernetesBinaryOf(minor, "kubectl");
     const folder = mkdtempSync(join(tmpdir(), "kvorum-api-server-"));
     const [client = 0, peer = 0, api = 0] = await freePorts(3);
     const store = `http://127.0.0.1:${String(client)}`;
     const processes = [
       startProcess(folder, join(bin, "etcd"), etcdFlags(folder, store, `http://127.0.0.1:${String(peer)}`)),
-      startProcess(folder, kubernetesPath("kube-apiserver"), apiServerFlags(folder, store, api)),
+      startProcess(folder, apiServer, apiServerFlags(folder, store, api)),
     ];
     writeFileSync(join(folder, "kubeconfig"), kubeconfig(api), { mode: 0o600 });
-    const server = new BareApiServer(folder, processes, kubernetesPath("kubectl"));
+    const server = new BareApiServer(folder, processes, kubectl);
     try {
       await waitUntil(
         "the API server is ready",
@@ -61,11 +64,16 @@ export class BareApiServer {
     return server;
   }
 
+  /** Path of the one user's kubeconfig. */
+  get kubeconfig(): string {
+    return join(this.#folder, "kubeconfig");
+  }
+
   /** Runs kubectl as the one user. */
   kubectl(args: readonly string[], input?: string): Answer {
     const { status, stdout, stderr } = spawnSync(
       this.#kubectl,
-      ["--kubeconfig", join(this.#folder, "kubeconfig"), "--cache-dir", join(this.#folder, "cache"), ...args],
+      ["--kubeconfig", this.kubeconfig, "--cache-dir", join(this.#folder, "cache"), ...args],
       { encoding: "utf8", input: input ?? "" },
     );
     return { isDone: status === 0, text: `${stdout}${stderr}`.trim() };
