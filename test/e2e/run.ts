@@ -93,6 +93,8 @@ async function runScenario(stage: Stage, { id, title, needsS3 = false, run }: Sc
     if (needsS3) await test.startS3();
     await run(test);
     await test.judgeAll();
+    const forbidden = await stage.operator.forbiddenCalls(test.namespace);
+    test.check(forbidden.length === 0, ["the chart's Role allowed every call", ...forbidden].join("; "));
   } catch (error) {
     test.check(false, `the scenario came to its end: ${textOf(error)}`);
   }

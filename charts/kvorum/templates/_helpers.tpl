@@ -79,6 +79,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
+# A pod that cannot start is deleted when its disruption budget refuses the eviction.
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [delete]
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, create, patch, delete]

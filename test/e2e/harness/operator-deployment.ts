@@ -69,6 +69,15 @@ export class OperatorDeployment {
     );
   }
 
+  /** The calls in a namespace that the operator logged as forbidden by its Role. */
+  async forbiddenCalls(namespace: string): Promise<readonly string[]> {
+    const log = (await this.logTail(-1)).replaceAll("\\", "");
+    const calls = log.matchAll(
+      new RegExp(`cannot \\w+ resource "[^"]+"(?= in API group "[^"]*" in the namespace "${namespace}")`, "g"),
+    );
+    return [...new Set(Array.from(calls, ([call]) => call))];
+  }
+
   /** The end of its log, of the process before too if there was one. */
   async logTail(lines: number): Promise<string> {
     const args = [`--namespace=${NAMESPACE}`, "logs", `deployment/${RELEASE}`, `--tail=${String(lines)}`];

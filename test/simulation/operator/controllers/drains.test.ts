@@ -1,8 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { lifeOf } from "../../../../operator/types/cluster-life.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
 import { Refusal } from "../../../support/fake-kube/object-store.ts";
+import { BAD_IMAGE } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
@@ -72,4 +74,16 @@ test("a drain and a rollout in the same second do not take two members of three"
   simulation.objects.patch("clusters", "x", { spec: { server: { snapshotCount: 20_000 } } });
   const staying = drainAll();
   await simulation.untilAtRest("all are elsewhere, with the new flag", () => staying.size === 0 && isWell(3));
+});
+
+test("a pod that cannot start is deleted when the budget refuses its eviction", async () => {
+  await found(3);
+  const disruption = { unhealthyPodEvictionPolicy: "IfHealthyBudget" };
+  await simulation.lives({ disruption, image: { repository: `localhost/${BAD_IMAGE}` } });
+  simulation.lostLife = lifeOf(simulation.cluster());
+  for (const { metadata } of simulation.objects.list("pods")) simulation.objects.delete("pods", metadata.name);
+  await simulation.untilAtRest("no pod is ready", () => simulation.cluster().status?.readyReplicas === 0);
+  simulation.objects.patch("clusters", "x", { spec: { image: { repository: null } } });
+  await simulation.untilAtRest("the former image has healed the cluster", () => isWell(3));
+  expect(simulation.kube.asked).toContain("delete core/pods");
 });

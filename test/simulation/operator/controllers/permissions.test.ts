@@ -1,14 +1,7 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { parse } from "yaml";
+import { CHART_ROLE } from "../../../support/chart-role.ts";
 import { Simulation } from "./simulation.ts";
 import { SITUATIONS } from "./situations.ts";
-
-interface Rule {
-  readonly apiGroups: readonly string[];
-  readonly resources: readonly string[];
-  readonly verbs: readonly string[];
-}
 
 /** What no simulation asks for, and why it is needed. */
 const BESIDES: Readonly<Record<string, string>> = {
@@ -18,21 +11,12 @@ const BESIDES: Readonly<Record<string, string>> = {
   "update kvorum.io/etcdusers/finalizers": "and the Secret of a user",
   "get kvorum.io/etcdclusters": "a restore looks whose the EtcdCluster is that it finds in its place",
   "get kvorum.io/etcdbackups": "a schedule looks whose the EtcdBackup is that it finds in its place",
+  "delete core/pods": "a pod that cannot start is deleted if its budget refuses the eviction (drains.test.ts)",
   "get batch/jobs": "a backup looks whose the Job is that it finds in its place",
   "patch core/secrets": "a certificate is renewed",
   "delete core/secrets": "a member has left, or no longer shares a certificate",
   "get core/persistentvolumeclaims": "a restore looks whose the claim is that it finds in its place",
 };
-
-function granted(): readonly string[] {
-  const helpers = readFileSync("charts/kvorum/templates/_helpers.tpl", "utf8");
-  const text = /define "kvorum.rules" -}}\n([^]*?)\{\{- end/.exec(helpers)?.[1] ?? "";
-  return (parse(text) as readonly Rule[]).flatMap(({ apiGroups, resources, verbs }) =>
-    apiGroups.flatMap((group) =>
-      resources.flatMap((resource) => verbs.map((verb) => `${verb} ${group === "" ? "core" : group}/${resource}`)),
-    ),
-  );
-}
 
 test("the operator's role allows what the operator does, and nothing else", async () => {
   const asked = new Set(Object.keys(BESIDES));
@@ -54,5 +38,5 @@ test("the operator's role allows what the operator does, and nothing else", asyn
       simulation.stop();
     }
   }
-  expect(granted().toSorted()).toEqual([...asked].toSorted());
+  expect(CHART_ROLE.toSorted()).toEqual([...asked].toSorted());
 });

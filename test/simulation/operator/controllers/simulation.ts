@@ -4,6 +4,7 @@ import { hearFailpoints } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
 import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
+import { requireChartRole } from "../../../support/chart-role.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { HonestStatus } from "./honest-status.ts";
@@ -137,6 +138,7 @@ export class Simulation {
       this.disturb?.();
       const happened = this.#natureActs();
       await this.#operatorActs();
+      requireChartRole(this.kube.asked);
       watchOverChanges(this);
       this.#honesty.look(this, TURN_MS);
       this.passTime(TURN_MS);

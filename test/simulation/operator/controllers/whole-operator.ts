@@ -12,6 +12,7 @@ import { OperatorMetrics } from "../../../../operator/observability/operator-met
 import { Registry } from "../../../../operator/observability/registry.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { permissionFor, requireChartRole } from "../../../support/chart-role.ts";
 import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
@@ -124,6 +125,7 @@ export class WholeOperator {
     await this.#harness.pass(Promise.all(stopped));
     await this.#harness.stop();
     vi.useRealTimers();
+    requireChartRole(this.kube.calls.map(permissionFor));
   }
 
   async #tick(): Promise<void> {

@@ -11,6 +11,7 @@ import { isFault } from "../../../../operator/kube/kube-error.ts";
 import type { WorkResult } from "../../../../operator/kube/work-queue.ts";
 import { FIELD_MANAGER, LABELS } from "../../../../operator/types/names.ts";
 import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { permissionFor, requireChartRole } from "../../../support/chart-role.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 import { uploadResult } from "../../../support/upload-result.ts";
@@ -110,6 +111,7 @@ export class BackupWorld {
     for (const { informers } of this.#worlds) informers.stop();
     await this.harness.stop();
     vi.useRealTimers();
+    requireChartRole(this.harness.kube.calls.map(permissionFor));
   }
 
   get nowMs(): number {

@@ -1,0 +1,42 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { repositoryRoot } from "../../tools/repository-root.ts";
+import type { FakeCall } from "./fake-kube/fake-kube.ts";
+
+interface Rule {
+  readonly apiGroups: readonly string[];
+  readonly resources: readonly string[];
+  readonly verbs: readonly string[];
+}
+
+const HELPERS = readFileSync(join(repositoryRoot, "charts/kvorum/templates/_helpers.tpl"), "utf8");
+
+/** What the chart's Role allows in a watched namespace, each as `patch kvorum.io/etcdclusters/status`. */
+export const CHART_ROLE = grantsAfter('define "kvorum.rules"');
+const WITH_CERT_MANAGER = new Set([...CHART_ROLE, ...grantsAfter("certManager")]);
+
+/** Throws if the operator has made a call that the chart's Role does not allow. */
+export function requireChartRole(calls: Iterable<string>): void {
+  const denied = [...new Set(calls)].filter((call) => !WITH_CERT_MANAGER.has(call));
+  if (denied.length > 0)
+    throw new Error(`the chart's Role does not allow ${denied.join(", ")}: add it to kvorum.rules in _helpers.tpl`);
+}
+
+/** A request to the fake API server, in the words of the Role. */
+export function permissionFor({ verb, resource, subresource }: FakeCall): string {
+  const parts = resource.split("/");
+  const path = [parts.length > 2 ? parts[0] : "core", parts.at(-1), subresource].filter((part) => part !== undefined);
+  return `${verb === "apply" ? "patch" : verb} ${path.join("/")}`;
+}
+
+/** The rules between the first template action that holds `marker` and the next action. */
+function grantsAfter(marker: string): readonly string[] {
+  const start = HELPERS.indexOf("\n", HELPERS.indexOf(marker));
+  const rules = parse(HELPERS.slice(start, HELPERS.indexOf("{{", start))) as readonly Rule[];
+  return rules.flatMap(({ apiGroups, resources, verbs }) =>
+    apiGroups.flatMap((group) =>
+      resources.flatMap((resource) => verbs.map((verb) => `${verb} ${group === "" ? "core" : group}/${resource}`)),
+    ),
+  );
+}
