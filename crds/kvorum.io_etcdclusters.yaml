@@ -312,6 +312,195 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
+                    nodeAffinity:
+                      type: object
+                      description: Node affinity of the members and of the cluster's Jobs, as in a pod's spec.affinity.nodeAffinity.
+                      properties:
+                        requiredDuringSchedulingIgnoredDuringExecution:
+                          type: object
+                          description: The nodes on which a pod may be scheduled.
+                          required:
+                            - nodeSelectorTerms
+                          properties:
+                            nodeSelectorTerms:
+                              type: array
+                              description: A node must match at least one of these terms.
+                              minItems: 1
+                              maxItems: 16
+                              x-kubernetes-list-type: atomic
+                              items:
+                                type: object
+                                description: Matches the nodes that meet all of its requirements.
+                                properties:
+                                  matchExpressions:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          description: The label or field of the node.
+                                          minLength: 1
+                                          maxLength: 317
+                                        operator:
+                                          type: string
+                                          description: How the key is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                            - Gt
+                                            - Lt
+                                        values:
+                                          type: array
+                                          description: One or more values for In and NotIn, one for Gt and Lt, none for Exists and DoesNotExist.
+                                          maxItems: 64
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 253
+                                      x-kubernetes-validations:
+                                        - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
+                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                    description: Requirements on the node's labels.
+                                  matchFields:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          description: The label or field of the node.
+                                          minLength: 1
+                                          maxLength: 317
+                                        operator:
+                                          type: string
+                                          description: How the key is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                            - Gt
+                                            - Lt
+                                        values:
+                                          type: array
+                                          description: One or more values for In and NotIn, one for Gt and Lt, none for Exists and DoesNotExist.
+                                          maxItems: 64
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 253
+                                      x-kubernetes-validations:
+                                        - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
+                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                    description: Requirements on the node's fields.
+                        preferredDuringSchedulingIgnoredDuringExecution:
+                          type: array
+                          description: The scheduler prefers the node whose matching terms have the greatest sum of weights.
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required:
+                              - weight
+                              - preference
+                            properties:
+                              weight:
+                                type: integer
+                                format: int32
+                                description: Weight of the term.
+                                minimum: 1
+                                maximum: 100
+                              preference:
+                                type: object
+                                description: Matches the nodes that meet all of its requirements.
+                                properties:
+                                  matchExpressions:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          description: The label or field of the node.
+                                          minLength: 1
+                                          maxLength: 317
+                                        operator:
+                                          type: string
+                                          description: How the key is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                            - Gt
+                                            - Lt
+                                        values:
+                                          type: array
+                                          description: One or more values for In and NotIn, one for Gt and Lt, none for Exists and DoesNotExist.
+                                          maxItems: 64
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 253
+                                      x-kubernetes-validations:
+                                        - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
+                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                    description: Requirements on the node's labels.
+                                  matchFields:
+                                    type: array
+                                    maxItems: 16
+                                    x-kubernetes-list-type: atomic
+                                    items:
+                                      type: object
+                                      required:
+                                        - key
+                                        - operator
+                                      properties:
+                                        key:
+                                          type: string
+                                          description: The label or field of the node.
+                                          minLength: 1
+                                          maxLength: 317
+                                        operator:
+                                          type: string
+                                          description: How the key is compared with the values.
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                            - Gt
+                                            - Lt
+                                        values:
+                                          type: array
+                                          description: One or more values for In and NotIn, one for Gt and Lt, none for Exists and DoesNotExist.
+                                          maxItems: 64
+                                          x-kubernetes-list-type: atomic
+                                          items:
+                                            type: string
+                                            maxLength: 253
+                                      x-kubernetes-validations:
+                                        - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
+                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                    description: Requirements on the node's fields.
                     tolerations:
                       type: array
                       description: Taints of nodes that the pods tolerate.
@@ -349,6 +538,25 @@ spec:
                       type: string
                       description: PriorityClass of the pods.
                       maxLength: 253
+                podMetadata:
+                  type: object
+                  description: Labels and annotations of the members' pods and of the pods of the cluster's Jobs. A change restarts the members one at a time. The operator's own labels win, and keys that begin with kvorum.io/ are ignored.
+                  properties:
+                    labels:
+                      type: object
+                      description: Additional labels of the pods.
+                      maxProperties: 32
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                    annotations:
+                      type: object
+                      description: Additional annotations of the pods.
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 4096
                 disruption:
                   type: object
                   description: What may interrupt members on purpose, such as the drain of a node.

@@ -1,7 +1,12 @@
 import type { jobKind } from "../kube/kinds.ts";
 import type { JobOutcome, JobTrouble } from "../plan/job-outcome.ts";
 import { needsPerson } from "../types/job-error-code.ts";
-import { FETCH_CONTAINER } from "../types/names.ts";
+import {
+  FETCH_CONTAINER,
+  type RESTORE_COMPONENT,
+  type BackupJobPurpose,
+  type SourceJobPurpose,
+} from "../types/names.ts";
 import { parseJobResult, type JobResult } from "../types/job-result.ts";
 import type { StoredPod } from "./cluster-objects.ts";
 
@@ -16,6 +21,18 @@ const BEGIN_LIMIT_MS = 1_800_000;
 const EXIT_USAGE = 2;
 /** What pods say while nothing is the matter with them. */
 const BEGINNING: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
+/** The name of the operator's own container in each kind of Job. A service mesh may inject others, in any position. */
+const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT, true>> = {
+  upload: true,
+  verify: true,
+  delete: true,
+  find: true,
+  check: true,
+  restore: true,
+};
+/** How a ResourceQuota or a LimitRange words its refusal of a pod's requests and limits. */
+const RESOURCE_REFUSAL =
+  /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
 
 /**
  * How a Job stands, with the sentence of the last pod that failed. A failure that nobody but a person can mend is final at
@@ -36,6 +53,8 @@ export function jobOutcome(
     .toSorted((a, b) => a.createdMs - b.createdMs);
   const complete = conditionOf(job, "Complete");
   if (complete) return succeeded(tries, complete, nowMs);
+  const besideSidecar = outcomeBesideSidecar(tries, nowMs);
+  if (besideSidecar) return besideSidecar;
   const failed = conditionOf(job, "Failed");
   if (failed) return failedOutcome(job, tries, failed, nowMs);
   const hopeless = tries.find(({ trouble }) => trouble && needsPerson(trouble.reason));
@@ -59,6 +78,24 @@ function conditionOf({ status }: StoredJob, type: string): JobCondition | undefi
 function succeeded(tries: readonly Try[], { sinceMs }: JobCondition, nowMs: number): JobOutcome {
   const result = tries.findLast((each) => each.result?.ok === true)?.result;
   return result || nowMs - sinceMs >= LAST_WORDS_MS ? { kind: "Succeeded", result } : { kind: "Running" };
+}
+
+/** Kubernetes neither completes nor retries a Job while a sidecar runs, and it fails a Job whose sidecar fails. */
+function outcomeBesideSidecar(tries: readonly Try[], nowMs: number): JobOutcome | undefined {
+  const done = tries.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
+  const held = tries.find(({ heldBy }) => heldBy !== undefined);
+  if (done) return { kind: "Succeeded", result: done.result, ...(held && { isHeldBySidecar: true }) };
+  if (!held) return undefined;
+  if (!held.trouble) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
+  const { reason, message } = held.trouble;
+  return {
+    kind: "Failed",
+    endedMs: held.endedMs ?? nowMs,
+    isOver: true,
+    isHeldBySidecar: true,
+    reason,
+    message: `${message} (Kubernetes cannot retry the Job because the sidecar ${held.heldBy ?? ""} keeps its pod running)`,
+  };
 }
 
 function failedOutcome(
@@ -101,7 +138,10 @@ function running(
 }
 
 function refusedPod(job: string, refusal: string): JobTrouble {
-  return { reason: "FailedCreate", message: `the Job ${job} can make no pod: ${refusal}` };
+  const remedy = RESOURCE_REFUSAL.test(refusal)
+    ? `. Set spec.jobs.resources in the EtcdBackupStore, then delete the Job ${job} so that the operator creates it again`
+    : "";
+  return { reason: "FailedCreate", message: `the Job ${job} can make no pod: ${refusal}${remedy}` };
 }
 
 /** One pod of a Job. */
@@ -110,17 +150,34 @@ interface Try {
   readonly hasBegun: boolean;
   readonly result: JobResult | undefined;
   readonly trouble: JobTrouble | undefined;
+  readonly endedMs: number | undefined;
+  /** Names of the injected containers. Kubernetes itself stops native sidecars, which are init containers. */
+  readonly sidecars: readonly string[];
+  /** The sidecar that keeps the pod running after the work has ended. */
+  readonly heldBy: string | undefined;
 }
 
 function tryOf(pod: StoredPod): Try {
   const state = stateOf(pod);
   const result = parseJobResult(state?.terminated?.message);
+  const sidecars = pod.status?.containerStatuses?.filter(({ name }) => !Object.hasOwn(WORK_CONTAINERS, name)) ?? [];
+  const finishedAt = state?.terminated?.finishedAt;
+  const isOverUndisturbed = state?.terminated !== undefined && !isDisrupted(pod);
   return {
+    endedMs: finishedAt ? new Date(finishedAt).getTime() : undefined,
+    sidecars: sidecars.map(({ name }) => name),
+    heldBy: isOverUndisturbed ? sidecars.find((each) => each.state?.running !== undefined)?.name : undefined,
     createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
     hasBegun: state?.running !== undefined || state?.terminated !== undefined,
     result,
     trouble: result ? (result.ok ? undefined : troubleOf(result.error)) : podTrouble(pod),
   };
+}
+
+/** Kubernetes is stopping the whole pod, and the Job will create another. */
+function isDisrupted({ metadata, status }: StoredPod): boolean {
+  const isTarget = status?.conditions?.some((each) => each.type === "DisruptionTarget" && each.status === "True");
+  return metadata.deletionTimestamp !== undefined || isTarget === true;
 }
 
 function troubleOf({ code, message }: { readonly code: string; readonly message: string }): JobTrouble {
@@ -130,11 +187,12 @@ function troubleOf({ code, message }: { readonly code: string; readonly message:
 /** Of the container that does the work. In a restore that is first the one that fetches, until it has ended well. */
 function stateOf({ status }: StoredPod): ContainerState | undefined {
   const fetch = status?.initContainerStatuses?.find(({ name }) => name === FETCH_CONTAINER)?.state;
-  return fetch && fetch.terminated?.exitCode !== 0 ? fetch : status?.containerStatuses?.[0]?.state;
+  if (fetch && fetch.terminated?.exitCode !== 0) return fetch;
+  return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;
 }
 
 /** What is the matter with a pod that did not say so itself. */
-export function podTrouble(pod: StoredPod): JobTrouble | undefined {
+function podTrouble(pod: StoredPod): JobTrouble | undefined {
   const { metadata, status } = pod;
   const { name } = metadata;
   const { terminated, waiting } = stateOf(pod) ?? {};

@@ -1,3 +1,4 @@
+import { MEMBER_CONTAINER } from "../types/names.ts";
 import type { StoredPod } from "./cluster-objects.ts";
 
 /**
@@ -24,5 +25,5 @@ export class SilenceMemory {
 }
 
 function isRunning({ status }: StoredPod): boolean {
-  return status?.containerStatuses?.some(({ state }) => state?.running !== undefined) === true;
+  return status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER)?.state?.running !== undefined;
 }

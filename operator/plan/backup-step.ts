@@ -125,6 +125,7 @@ function ended({ backup, upload, nowMs }: BackupObservation): BackupStep {
   // A claim cannot go while there is a pod that has had it.
   if (backup.spec.fromVolume === true) return { kind: "DeleteJob" };
   if (upload.kind === "Running" || (upload.kind === "Failed" && !upload.isOver)) return { kind: "DeleteJob" };
+  if ("isHeldBySidecar" in upload) return { kind: "DeleteJob" };
   const failedAt = findCondition(conditions, "Failed")?.lastTransitionTime;
   const isFailed = phase === "Failed";
   const keptMs = isFailed ? FAILED_JOB_KEPT_MS : VERIFIED_JOB_KEPT_MS;

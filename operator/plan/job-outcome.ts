@@ -8,10 +8,15 @@ export interface JobTrouble {
 
 /**
  * How a Job stands. `result` undefined: it succeeded, and what it came to can no longer be read. Not `isOver`: it would go
- * on trying, in vain.
+ * on trying, in vain. `isHeldBySidecar`: the work has ended, but an injected sidecar keeps the pod and the Job running.
  */
 export type JobOutcome =
   | { readonly kind: "Missing" | "Terminating" }
   | { readonly kind: "Running"; readonly trouble?: JobTrouble }
-  | { readonly kind: "Succeeded"; readonly result: JobResult | undefined }
-  | ({ readonly kind: "Failed"; readonly endedMs: number; readonly isOver: boolean } & JobTrouble);
+  | { readonly kind: "Succeeded"; readonly result: JobResult | undefined; readonly isHeldBySidecar?: true }
+  | ({
+      readonly kind: "Failed";
+      readonly endedMs: number;
+      readonly isOver: boolean;
+      readonly isHeldBySidecar?: true;
+    } & JobTrouble);

@@ -9,8 +9,9 @@ import { jobLimits } from "./job-limits.ts";
 import type { Job, Labels } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
+import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storeAccess, type StoreAccess } from "./store-access.ts";
-import { storeJobPod, type StoreWork } from "./store-job-pod.ts";
+import { jobResources, storeJobPod, type StoreWork } from "./store-job-pod.ts";
 import { ownerReference } from "./written-meta.ts";
 
 /** What a backup's Job works on. */
@@ -51,7 +52,10 @@ export function backupJob(work: BackupWork, platform: Platform): Job {
     },
     spec: {
       ...jobLimits(task.purpose),
-      template: { metadata: { labels }, spec: storeJobPod(workOf(work), platform) },
+      template: {
+        metadata: withPodMetadata({ labels }, work.cluster),
+        spec: storeJobPod({ ...workOf(work), resources: jobResources(work.store) }, platform),
+      },
     },
   };
 }

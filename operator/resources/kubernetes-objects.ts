@@ -1,4 +1,5 @@
 import type { AccessPeer } from "../types/access-schema.ts";
+import type { NodeAffinity } from "../types/node-affinity-schema.ts";
 
 /** The parts of Kubernetes' own objects that the operator writes. What it does not write it leaves to their defaults. */
 export interface WrittenMeta {
@@ -173,7 +174,8 @@ export interface PodAffinityTerm {
 }
 
 export interface Affinity {
-  readonly podAntiAffinity: {
+  readonly nodeAffinity?: NodeAffinity;
+  readonly podAntiAffinity?: {
     readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly PodAffinityTerm[];
     readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
       readonly weight: number;

@@ -1,7 +1,7 @@
 import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import type { Quantities, Resources } from "./kubernetes-objects.ts";
 
-/** What a member's container asks for; undefined if the spec says nothing. */
+/** The requests and limits that a cluster's spec, or a store's `jobs`, gives a container; undefined if it gives none. */
 export function memberResources({ resources }: Pick<EtcdClusterSpec, "resources">): Resources | undefined {
   if (!resources) return undefined;
   const { requests, limits } = resources;

@@ -15,16 +15,19 @@ export type Placement = Pick<
 export function memberPlacement(cluster: string, scheduling: EtcdClusterSpec["scheduling"]): Placement {
   const affinity = antiAffinity(cluster, scheduling.podAntiAffinity);
   const spread = topologySpread(cluster, scheduling.topologySpread);
+  const { affinity: ofNodes, ...nodes } = nodeChoice(scheduling);
   return {
-    ...(affinity && { affinity }),
+    ...((affinity ?? ofNodes) && { affinity: { ...affinity, ...ofNodes } }),
     ...(spread.length > 0 && { topologySpreadConstraints: spread }),
-    ...nodeChoice(scheduling),
+    ...nodes,
   };
 }
 
 /** Which nodes a pod of the cluster may use at all, whatever it is for. */
-export function nodeChoice({ nodeSelector, tolerations, priorityClassName }: EtcdClusterSpec["scheduling"]): Placement {
+export function nodeChoice(scheduling: EtcdClusterSpec["scheduling"]): Placement {
+  const { nodeAffinity, nodeSelector, tolerations, priorityClassName } = scheduling;
   return {
+    ...(nodeAffinity && { affinity: { nodeAffinity } }),
     ...(nodeSelector && { nodeSelector }),
     ...(tolerations && tolerations.length > 0 && { tolerations }),
     ...(priorityClassName !== undefined && { priorityClassName }),

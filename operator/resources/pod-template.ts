@@ -1,6 +1,13 @@
 import { isLifeOf, lifeLabels, lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { ANNOTATIONS, clusterLabels, memberObjectName, peerHostSuffix, PORTS } from "../types/names.ts";
+import {
+  ANNOTATIONS,
+  clusterLabels,
+  MEMBER_CONTAINER,
+  memberObjectName,
+  peerHostSuffix,
+  PORTS,
+} from "../types/names.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { commandWords, type Commanded } from "./command-words.ts";
 import { DATA_FOLDER } from "./backup-commands.ts";
@@ -15,6 +22,7 @@ import { memberResources } from "./member-resources.ts";
 import type { SecretLayout } from "./member-secrets.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "./platform.ts";
+import { userMetadata, withPodMetadata } from "./pod-metadata.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "./template-hash.ts";
@@ -38,13 +46,13 @@ export interface SettledParts {
 /** Tells Kubernetes what a member's pod is. It knows nothing of backups: a restore has filled its volume before. */
 export function podTemplate(cluster: EtcdCluster, platform: Platform, settled: SettledParts = {}): PodTemplate {
   const spec = podSpec(cluster, platform, settled);
-  return {
-    metadata: {
-      labels: { ...clusterLabels(cluster.metadata.name), ...lifeLabels(cluster) },
-      annotations: { [ANNOTATIONS.templateHash]: templateHash(spec) },
-    },
-    spec,
+  const added = userMetadata(cluster.spec);
+  const own = {
+    labels: { ...clusterLabels(cluster.metadata.name), ...lifeLabels(cluster) },
+    // Without podMetadata the hash covers the spec alone, as it does in stored StatefulSets.
+    annotations: { [ANNOTATIONS.templateHash]: templateHash(added ? [spec, added] : spec) },
   };
+  return { metadata: withPodMetadata(own, cluster.spec), spec };
 }
 
 function podSpec(cluster: EtcdCluster, platform: Platform, settled: SettledParts): PodSpec {
@@ -74,7 +82,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, settled: Sett
   const resources = memberResources(spec);
   const olderProbePort = hasTls ? "metrics" : "client";
   return {
-    name: "member",
+    name: MEMBER_CONTAINER,
     image: memberImage(spec, platform),
     imagePullPolicy: spec.image.pullPolicy,
     command: memberCommand(cluster, platform, settled),

@@ -16,8 +16,9 @@ import { DATA_VOLUME } from "./member-claim.ts";
 import { memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import type { Platform } from "./platform.ts";
+import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess } from "./store-access.ts";
-import { storeJobPod } from "./store-job-pod.ts";
+import { jobResources, storeJobPod } from "./store-job-pod.ts";
 import { metaOf } from "./written-meta.ts";
 
 /** A snapshot to begin with, and the store that it is in. */
@@ -44,7 +45,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     metadata: { ...metaOf(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
-      template: { metadata: { labels }, spec: jobPod(cluster, source, platform) },
+      template: { metadata: withPodMetadata({ labels }, cluster.spec), spec: jobPod(cluster, source, platform) },
     },
   };
 }
@@ -58,7 +59,8 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
 function jobPod(cluster: EtcdCluster, source: RestoreSource, platform: Platform): PodSpec {
   const { metadata, spec, status } = cluster;
   const access = snapshotAccess(source.store, "Read");
-  const resources = memberResources(spec);
+  const ofMember = memberResources(spec);
+  const resources = jobResources(source.store) ?? ofMember;
   const command = fetchCommand(source, access);
   const pod = storeJobPod({ name: FETCH_CONTAINER, command, access, cluster: spec, resources }, platform);
   const fetched = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
@@ -72,6 +74,7 @@ function jobPod(cluster: EtcdCluster, source: RestoreSource, platform: Platform)
       name: RESTORE_COMPONENT,
       image: access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image,
       command: restoreCommand(cluster, source),
+      ...(ofMember && { resources: ofMember }),
       ...(status?.restoring && { env: [...(fetch.env ?? []), seen] }),
       volumeMounts: [data, { name: "tmp", mountPath: "/tmp" }, { ...fetched, readOnly: true }],
     })),

@@ -6,8 +6,9 @@ import { backupCommand, findCommand, type StoredSnapshot } from "./backup-comman
 import { jobLimits } from "./job-limits.ts";
 import type { Job, Labels } from "./kubernetes-objects.ts";
 import type { Platform } from "./platform.ts";
+import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storeAccess, type StoreAccess } from "./store-access.ts";
-import { storeJobPod } from "./store-job-pod.ts";
+import { jobResources, storeJobPod } from "./store-job-pod.ts";
 import { ownerReference } from "./written-meta.ts";
 
 /** With the pauses between them about an hour: so long a store that does not answer is waited for. */
@@ -27,7 +28,7 @@ export interface SourceWork {
   readonly task: SourceTask;
   readonly store: EtcdBackupStore;
   /** Of the cluster that is to get the data: the Job runs where its members may run. */
-  readonly cluster: Pick<EtcdClusterTemplate, "image" | "scheduling">;
+  readonly cluster: Pick<EtcdClusterTemplate, "image" | "scheduling" | "podMetadata">;
 }
 
 /** Tells Kubernetes to look into the store of a restore: only Jobs have its keys. */
@@ -59,8 +60,8 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
       backoffLimit: RETRIES,
       ttlSecondsAfterFinished: KEPT_SECONDS,
       template: {
-        metadata: { labels },
-        spec: storeJobPod({ name: purpose, command, access, cluster }, platform),
+        metadata: withPodMetadata({ labels }, cluster),
+        spec: storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform),
       },
     },
   };

@@ -1,5 +1,7 @@
+import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../types/etcd-cluster-spec.ts";
 import type { PodSpec, Resources } from "./kubernetes-objects.ts";
+import { memberResources } from "./member-resources.ts";
 import { nodeChoice } from "./placement.ts";
 import type { Platform } from "./platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
@@ -19,6 +21,11 @@ export interface StoreWork {
 /** A ServiceAccount without a role would use the node's: that is nobody's wish, and hides the mistake. */
 const NO_NODE_ROLE = [{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }] as const;
 const LEAST_RESOURCES = { requests: { cpu: "50m", memory: "128Mi" } } as const;
+
+/** The requests and limits that a store sets for its Jobs. */
+export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
+  return memberResources(spec.jobs ?? {});
+}
 
 /**
  * The pod of a Job that speaks to a store. It runs the operator's image, whatever the members run: another one would get the

@@ -13,10 +13,11 @@ export function templateSource(
   { metadata: { generation = 0 }, spec, status }: EtcdCluster,
   tlsMode: TlsMode = "Disabled",
 ): string {
-  const { image, version, server, resources, scheduling } = spec;
+  const { image, version, server, resources, scheduling, podMetadata } = spec;
   // Another life is another wish, too, and so is each step of the way to TLS: no upgrade has to wait for it.
   const steps = [...(status?.life === undefined ? [] : [status.life]), ...(tlsMode === "Disabled" ? [] : [tlsMode])];
-  const parts = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...steps]);
+  const optional = podMetadata ? [podMetadata] : [];
+  const parts = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...steps, ...optional]);
   return `${[String(generation), ...steps].join(".")}/${parts}`;
 }
 

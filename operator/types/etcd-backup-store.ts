@@ -2,6 +2,7 @@ import { AGE } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
 import type { CustomResource } from "./object-meta.ts";
 import { NAME_REFERENCE, referenceTo } from "./reference.ts";
+import { RESOURCES } from "./scheduling-schema.ts";
 import type { FromSchema, InputOf, Schema } from "./schema.ts";
 
 const RELATIVE_PATH =
@@ -181,11 +182,23 @@ const ENCRYPTION = {
   },
 } as const satisfies Schema;
 
+const JOBS = {
+  type: "object",
+  description: "Settings of the Jobs that use this store: backups, deletions, restores and recoveries.",
+  properties: {
+    resources: {
+      ...RESOURCES,
+      description:
+        "Requests and limits of the Jobs' containers, including ephemeral-storage. When unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.",
+    },
+  },
+} as const satisfies Schema;
+
 /** `EtcdBackupStore.spec`. */
 export const ETCD_BACKUP_STORE_SPEC = {
   type: "object",
   description: "Where the backups are: in a bucket or on a volume.",
-  properties: { s3: S3, persistentVolumeClaim: VOLUME, encryption: ENCRYPTION },
+  properties: { s3: S3, persistentVolumeClaim: VOLUME, encryption: ENCRYPTION, jobs: JOBS },
   "x-kubernetes-validations": [
     {
       rule: "has(self.s3) != has(self.persistentVolumeClaim)",

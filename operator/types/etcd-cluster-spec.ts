@@ -1,6 +1,7 @@
 import { ACCESS } from "./access-schema.ts";
 import { AUTH, AUTH_HAS_TLS } from "./auth-schema.ts";
 import { IMAGE } from "./member-image-schema.ts";
+import { POD_METADATA } from "./pod-metadata-schema.ts";
 import { referenceTo } from "./reference.ts";
 import { RESOURCES, SCHEDULING } from "./scheduling-schema.ts";
 import type { FromSchema, InputOf, Rule, Schema } from "./schema.ts";
@@ -148,6 +149,7 @@ export const ETCD_CLUSTER_TEMPLATE = {
     server: SERVER,
     resources: RESOURCES,
     scheduling: SCHEDULING,
+    podMetadata: POD_METADATA,
     disruption: DISRUPTION,
     service: SERVICE,
     access: ACCESS,

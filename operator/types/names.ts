@@ -30,6 +30,9 @@ export const LABELS = {
 /** The component that a member's pod is, by its label. */
 export const MEMBER_COMPONENT = "member";
 
+/** The container of a member's pod that runs the server. */
+export const MEMBER_CONTAINER = "member";
+
 /** The component of the Jobs that fill volumes, and of their pods. */
 export const RESTORE_COMPONENT = "restore";
 

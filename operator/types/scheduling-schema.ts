@@ -1,3 +1,4 @@
+import { NODE_AFFINITY } from "./node-affinity-schema.ts";
 import { QUANTITY, QUANTITY_PATTERN } from "./quantity.ts";
 import type { Schema } from "./schema.ts";
 
@@ -78,6 +79,7 @@ export const SCHEDULING = {
       "x-kubernetes-map-type": "atomic",
       additionalProperties: LABEL_VALUE,
     },
+    nodeAffinity: NODE_AFFINITY,
     tolerations: {
       type: "array",
       description: "Taints of nodes that the pods tolerate.",

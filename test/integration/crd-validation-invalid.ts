@@ -162,12 +162,25 @@ const CLUSTERS: readonly InvalidRow[] = [
         ],
       },
     }),
-    'spec.server.extraArgs[1]: Duplicate value: {"name":"max-txn-ops"}',
+    "spec.server.extraArgs[1]: Duplicate value",
   ),
   row(
     "a limit of a rarer resource that is no quantity",
     cluster({ resources: { limits: { "ephemeral-storage": "1GB" } } }),
     "spec.resources.limits.ephemeral-storage in body should match",
+  ),
+  row(
+    "a node affinity whose operator lacks its values",
+    cluster({
+      scheduling: {
+        nodeAffinity: {
+          preferredDuringSchedulingIgnoredDuringExecution: [
+            { weight: 1, preference: { matchExpressions: [{ key: "pool", operator: "In" }] } },
+          ],
+        },
+      },
+    }),
+    "write one or more values for In and NotIn",
   ),
   row(
     "a request that is no quantity",

@@ -42,9 +42,18 @@ const WHOLE_CLUSTER = {
     podAntiAffinity: "Required",
     topologySpread: [{ topologyKey: "topology.kubernetes.io/zone", whenUnsatisfiable: "DoNotSchedule" }],
     nodeSelector: { disk: "ssd" },
+    nodeAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: {
+        nodeSelectorTerms: [{ matchExpressions: [{ key: "pool", operator: "In", values: ["etcd"] }] }],
+      },
+      preferredDuringSchedulingIgnoredDuringExecution: [
+        { weight: 10, preference: { matchExpressions: [{ key: "spot", operator: "DoesNotExist" }] } },
+      ],
+    },
     tolerations: [{ key: "dedicated", operator: "Equal", value: "etcd", effect: "NoSchedule" }],
     priorityClassName: "system-cluster-critical",
   },
+  podMetadata: { labels: { team: "shop" }, annotations: { "linkerd.io/inject": "disabled" } },
   auth: { enabled: true },
   tls: {
     mode: "Required",
@@ -162,6 +171,16 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
     store({ persistentVolumeClaim: { claimName: "backups" }, encryption: { keySecretRef: { name: "key" } } }, "s-key"),
   ],
   ["16 resources, in every form of a quantity", cluster({ resources: { limits: ODD_QUANTITIES } }, "quantities")],
+  [
+    "a store with resources for its Jobs",
+    store(
+      {
+        persistentVolumeClaim: { claimName: "b" },
+        jobs: { resources: { limits: { cpu: 1, "ephemeral-storage": "4Gi" } } },
+      },
+      "s-jobs",
+    ),
+  ],
   ["a restore of a backup", restore()],
   [
     "a restore of a snapshot into a larger cluster",

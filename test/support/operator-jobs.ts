@@ -4,6 +4,7 @@ import type { Job } from "../../operator/resources/kubernetes-objects.ts";
 import { restoreJob } from "../../operator/resources/restore-job.ts";
 import { sourceJob, type SourceTask } from "../../operator/resources/source-job.ts";
 import type { EtcdBackupStoreSpecInput } from "../../operator/types/etcd-backup-store.ts";
+import type { EtcdClusterSpecInput } from "../../operator/types/etcd-cluster-spec.ts";
 import { etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "./operator-objects.ts";
 import { PLATFORM } from "./operator-platform.ts";
 
@@ -20,9 +21,11 @@ const UPLOAD: BackupTask = {
 /** One Job of each kind that the operator makes. */
 export function everyJob(
   spec: EtcdBackupStoreSpecInput,
+  clusterSpec: EtcdClusterSpecInput = {},
 ): Readonly<Record<BackupTask["purpose"] | SourceTask["purpose"] | "restore", Job>> {
-  const [store, cluster] = [etcdBackupStore(spec), etcdCluster()];
-  const backup = (task: BackupTask) => backupJob({ backup: etcdBackup(), store, task }, PLATFORM);
+  const [store, cluster] = [etcdBackupStore(spec), etcdCluster(clusterSpec)];
+  const backup = (task: BackupTask) =>
+    backupJob({ backup: etcdBackup(), store, task, cluster: cluster.spec }, PLATFORM);
   const source = (task: SourceTask) => sourceJob(etcdRestore(), { task, store, cluster: cluster.spec }, PLATFORM);
   return {
     upload: backup(UPLOAD),

@@ -183,6 +183,42 @@ spec:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                       description: The Secret with the key key.txt, as age-keygen writes it. The first identity in it encrypts, all of them decrypt.
+                jobs:
+                  type: object
+                  description: "Settings of the Jobs that use this store: backups, deletions, restores and recoveries."
+                  properties:
+                    resources:
+                      type: object
+                      description: Requests and limits of the Jobs' containers, including ephemeral-storage. When unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.
+                      properties:
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            minLength: 1
+                            maxLength: 32
+                            pattern: ^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                          x-kubernetes-validations:
+                            - rule: "!('cpu' in self) || isQuantity(string(self['cpu']))"
+                              message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
+                              message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
+                          description: "What a node must have free, such as cpu: 500m and memory: 1Gi."
+                        limits:
+                          type: object
+                          maxProperties: 16
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            minLength: 1
+                            maxLength: 32
+                            pattern: ^[+-]?[0-9]*([.][0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                          x-kubernetes-validations:
+                            - rule: "!('cpu' in self) || isQuantity(string(self['cpu']))"
+                              message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
+                            - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
+                              message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
+                          description: What it may use at most. Too little memory ends the process.
               x-kubernetes-validations:
                 - rule: has(self.s3) != has(self.persistentVolumeClaim)
                   message: "a store is one place: write either s3 or persistentVolumeClaim"

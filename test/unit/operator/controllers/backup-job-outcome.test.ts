@@ -45,6 +45,59 @@ const fetching = ({ containerStatuses }: JsonObject): JsonObject => ({
 const deleted = state({ terminated: { exitCode: 0, message: '{"ok":true,"command":"backup-delete","key":"k"}' } });
 const failed = { type: "Failed", reason: "BackoffLimitExceeded", message: "too often" };
 
+/** The same pod with an injected container, which kubelet lists first. */
+const meshed = (status: JsonObject, proxy: JsonObject = { running: {} }): JsonObject => ({
+  ...status,
+  containerStatuses: [{ name: "istio-proxy", state: proxy }, ...(status["containerStatuses"] as readonly JsonObject[])],
+});
+
+describe("a Job whose pods have an injected sidecar", () => {
+  const result = { ok: true, command: "backup-delete", key: "k" };
+  const unreachable = words("StoreUnreachable", "no answer");
+
+  test("succeeds when its own container does, while the sidecar still runs", () => {
+    const outcome = jobOutcome(job(), [pod("p", meshed(deleted))], NOW);
+    expect(outcome).toEqual({ kind: "Succeeded", result, isHeldBySidecar: true });
+  });
+
+  test("succeeds although the sidecar fails the Job", () => {
+    const crashed = pod("p", meshed(deleted, { terminated: { exitCode: 1 } }));
+    expect(jobOutcome(job([failed]), [crashed], NOW)).toEqual({ kind: "Succeeded", result });
+  });
+
+  test("runs while its own container does, whatever the sidecar reports", () => {
+    const working = pod("p", meshed(state({ running: {} }), { terminated: { exitCode: 2 } }));
+    expect(jobOutcome(job(), [working], NOW)).toEqual({ kind: "Running" });
+  });
+
+  test("fails when its own container does, because Kubernetes would never retry it", () => {
+    expect(jobOutcome(job(), [pod("p", meshed(unreachable))], NOW)).toMatchObject({
+      kind: "Failed",
+      isOver: true,
+      reason: "StoreUnreachable",
+      message: "no answer (Kubernetes cannot retry the Job because the sidecar istio-proxy keeps its pod running)",
+    });
+  });
+
+  test("does not fail when its pod is evicted and the sidecar stops last", () => {
+    const evicted = { ...meshed(unreachable), conditions: [{ type: "DisruptionTarget", status: "True" }] };
+    expect(jobOutcome(job(), [pod("p", evicted)], NOW).kind).toBe("Running");
+  });
+});
+
+test.each([
+  ["failed quota: q: must specify limits.cpu for: upload; limits.memory for: upload", true],
+  [
+    "exceeded quota: q, requested: requests.memory=128Mi, used: requests.memory=1Gi, limited: requests.memory=1Gi",
+    true,
+  ],
+  ["minimum cpu usage per Container is 100m, but request is 50m", true],
+  ["exceeded quota: q, requested: pods=1, used: pods=3, limited: pods=3", false],
+])("a refused pod names spec.jobs.resources if that field can help: %s", (refusal, canHelp) => {
+  const outcome = jobOutcome(job(), [], NOW, `Error creating: pods "b-upload-x" is forbidden: ${refusal}`);
+  expect(JSON.stringify(outcome).includes("Set spec.jobs.resources in the EtcdBackupStore")).toBe(canHelp);
+});
+
 describe("how a Job stands", () => {
   test.each<readonly [what: string, job: StoredJob | undefined, pods: readonly StoredPod[], expected: object]>([
     ["it is not there", undefined, [], { kind: "Missing" }],

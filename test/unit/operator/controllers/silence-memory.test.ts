@@ -24,3 +24,10 @@ test("silence begins when this operator first finds it, ends with an answer, and
   memory.forget("c");
   expect([...memory.note("c", [running], 8000)]).toEqual([["a", 8000]]);
 });
+
+test("a running sidecar does not make a member silent whose own container has not started", () => {
+  const pulling = pod("b", { waiting: { reason: "ContainerCreating" } });
+  const sidecars = (running.status?.containerStatuses ?? []).map((each) => ({ ...each, name: "linkerd-proxy" }));
+  const status = { containerStatuses: [...sidecars, ...(pulling.status?.containerStatuses ?? [])] };
+  expect(new SilenceMemory().note("c", [{ ...pulling, status }], 1000).size).toBe(0);
+});
