@@ -3,7 +3,8 @@ import type { Store } from "../backend/store.ts";
 import { openLeveldownStore } from "../host/leveldown-store.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { nodeDisk } from "../host/node-disk.ts";
-import { dataFolder, newestStoreFolder, prepareDataFolder, type DataFolder } from "../volume/data-folder.ts";
+import { checkFormat, dataFolder, newestStoreFolder, type DataFolder } from "../volume/data-folder.ts";
+import { etcdDatabasePath, hasEtcdDatabase } from "../volume/etcd-guard.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { pause } from "../ports/pause.ts";
 import { CommandError } from "./command-error.ts";
@@ -37,7 +38,8 @@ export async function withStoppedMember<T>(
   await checkIsOurs(folder);
   const lock = await lockOf(folder, whileInUse);
   try {
-    await prepareDataFolder(nodeDisk, folder);
+    // The store is usable even if etcd has written beside it, and restoring from it is the remedy for that.
+    await checkFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
       throw new CommandError(`data dir ${dataDir} holds no store: no member has started on it yet`);
@@ -61,13 +63,15 @@ export async function isFolder(path: string): Promise<boolean> {
 }
 
 /** What is not there must not be made, and what etcd wrote cannot be read. */
-async function checkIsOurs({ root, member }: DataFolder): Promise<void> {
+async function checkIsOurs(folder: DataFolder): Promise<void> {
+  const { root, member } = folder;
   const format = join(member, "format");
   if (await nodeDisk.exists(format)) return;
-  const isOfEtcd = await nodeDisk.exists(join(member, "snap/db"));
+  const isOfEtcd = await hasEtcdDatabase(nodeDisk, folder);
   throw new CommandError(
     isOfEtcd
-      ? `data dir ${root} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd`
+      ? `data dir ${root} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd, ` +
+          `or give "snapshot restore" the file ${etcdDatabasePath(folder)} and --skip-hash-check`
       : `stat ${format}: no such file or directory`,
   );
 }

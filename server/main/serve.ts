@@ -2,10 +2,12 @@ import { observeNode } from "../api/node-metrics.ts";
 import { observeBugs } from "../api/observe-bugs.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
+import { nodeDisk } from "../host/node-disk.ts";
 import { notifyReady } from "../host/notify-ready.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
+import { refuseForeignData } from "../volume/data-survey.ts";
 import { authParts } from "./auth-parts.ts";
 import { ClientHttp } from "./client-http.ts";
 import { ClientPort, maxMessageBytes } from "./client-port.ts";
@@ -15,7 +17,7 @@ import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
 import { startFields } from "./start-fields.ts";
-import { startMember } from "./start-member.ts";
+import { dataFolderOf, startMember } from "./start-member.ts";
 import { tlsOf } from "./tls.ts";
 import { tracerOf } from "./tracer-of.ts";
 import { onShutdownSignal } from "./signals.ts";
@@ -28,6 +30,8 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
   const { onFatal, guard } = handleFailures(logger);
   logger.info("starting an etcd-compatible server", startFields(config));
   try {
+    // First, because --auto-tls writes its certificates into the data dir.
+    await refuseForeignData(nodeDisk, dataFolderOf(config));
     const metrics = prometheusMetrics();
     observeBugs(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);

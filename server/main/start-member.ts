@@ -12,7 +12,7 @@ import { watchFolders } from "../host/folder-watch.ts";
 import { sparedDisk, SpareRoom, yieldSpareRoom } from "../host/spare-room.ts";
 import { unsyncedDisk } from "../host/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../volume/bootstrap.ts";
-import { dataFolder } from "../volume/data-folder.ts";
+import { dataFolder, type DataFolder } from "../volume/data-folder.ts";
 import { knowsItsMembers } from "../volume/data-survey.ts";
 import type { Node } from "../node/node.ts";
 import type { NodeWorld } from "../node/node-options.ts";
@@ -66,8 +66,7 @@ export async function startMember({
   supervision,
 }: MemberOptions): Promise<Node> {
   const clock = memberClock;
-  // Whole paths: they are written down, and told to people, who may be elsewhere then.
-  const folder = dataFolder(resolve(given.dataDir), given.walDir && resolve(given.walDir));
+  const folder = dataFolderOf(given);
   // Before anybody is told of a new member: the log may only be missing.
   const isFounded = await knowsItsMembers(nodeDisk, folder);
   const sameUrls = sameUrlsByAddress({ addressOf, clock, logger });
@@ -124,6 +123,11 @@ export async function startMember({
   spare.hold();
   await watchFolders([folder.member, folder.wal], logger);
   return node;
+}
+
+/** The member's folders as absolute paths, because they are stored and appear in messages. */
+export function dataFolderOf({ dataDir, walDir }: Config): DataFolder {
+  return dataFolder(resolve(dataDir), walDir && resolve(walDir));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Index } from "../base/ids.ts";
 import type { Disk } from "../ports/disk.ts";
 import { writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
+import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "./etcd-guard.ts";
 
 /** What we write; a higher number in a data dir means that a newer release wrote it. */
 const FORMAT_VERSION = 1;
@@ -72,34 +73,55 @@ export class DataFolderError extends ExplainedError {
 
 /** Whether an existing data dir is ours to use; throws a DataFolderError if not, and changes nothing. */
 export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
-  const format = formatFile(folder);
-  if (await disk.exists(format)) return checkFormat(disk, folder, format);
+  if (await isPrepared(disk, folder)) {
+    await checkFormat(disk, folder);
+    if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(openedByEtcd(folder));
+    return;
+  }
   if (folder.member !== restoringFolder(folder.root) && (await disk.exists(restoringFolder(folder.root)))) {
     throw new DataFolderError(
       `data dir ${folder.root}: a restore into it has not come to its end: run "etcdutl snapshot restore" again, ` +
         "or empty the folder to begin without the snapshot",
     );
   }
-  if (!(await disk.exists(join(folder.snapshots, "db")))) return;
-  throw new DataFolderError(
-    `data dir ${folder.root} was written by etcd, not by Kvorum: save a snapshot from the running etcd ` +
-      `("etcdctl snapshot save FILE") and make a Kvorum data dir of it ("etcdutl snapshot restore FILE --data-dir DIR")`,
+  if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcd(folder));
+}
+
+function writtenByEtcd(folder: DataFolder): string {
+  return (
+    `data dir ${folder.root} was written by etcd, not by Kvorum. ` +
+    "To replace one member of a running cluster, remove that member and add it again with an empty data dir " +
+    '("etcdctl member remove", "etcdctl member add"). ' +
+    'To move a whole cluster, run "etcdctl snapshot save FILE" against it and then "etcdutl snapshot restore FILE --data-dir NEW". ' +
+    `If etcd does not run any more, use "etcdutl snapshot restore ${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW", ` +
+    "which needs a cleanly stopped etcd. Either restore makes a new cluster"
+  );
+}
+
+function openedByEtcd(folder: DataFolder): string {
+  const database = etcdDatabasePath(folder);
+  return (
+    `data dir ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's database, ` +
+    "and the log may hold writes that etcd applied to an empty store. " +
+    "If other members are healthy, remove this member and add it again with an empty data dir. " +
+    `Otherwise "etcdutl snapshot restore ${folder.root} --data-dir NEW" makes a new cluster from Kvorum's store, without etcd's writes. ` +
+    `If etcd never served from this data dir, move ${database} away and start again`
   );
 }
 
 /** Makes the folders of a fresh member or checks that an existing one is ours to use. */
 export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise<void> {
   await checkDataFolder(disk, folder);
-  const format = formatFile(folder);
-  if (await disk.exists(format)) {
-    await disk.makeFolder(folder.snapshots);
-    return;
+  if (await isPrepared(disk, folder)) await disk.makeFolder(folder.snapshots);
+  else {
+    // Before there is anything worth keeping in them.
+    for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
+      await makeDurableFolder(disk, path);
+    }
+    await writeDurableFile(disk, formatFile(folder), `${String(FORMAT_VERSION)}\n`);
   }
-  // Before there is anything worth keeping in them.
-  for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
-    await makeDurableFolder(disk, path);
-  }
-  await writeDurableFile(disk, format, `${String(FORMAT_VERSION)}\n`);
+  // After the format file: without that file, older releases take the guard for etcd's database.
+  await ensureEtcdGuard(disk, folder);
 }
 
 /** Whether a member of ours has ever begun to use the data dir. */
@@ -111,7 +133,9 @@ function formatFile(folder: DataFolder): string {
   return join(folder.member, "format");
 }
 
-async function checkFormat(disk: Disk, folder: DataFolder, path: string): Promise<void> {
+/** Throws a DataFolderError if a newer release wrote the data dir. The format file must exist. */
+export async function checkFormat(disk: Disk, folder: DataFolder): Promise<void> {
+  const path = formatFile(folder);
   const file = await disk.open(path, "read");
   const text = Buffer.from(await file.read(0, 32)).toString("latin1");
   await file.close();

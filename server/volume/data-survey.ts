@@ -1,5 +1,6 @@
 import { basename, join } from "node:path";
 import type { Disk } from "../ports/disk.ts";
+import { WireError } from "../proto/wire-error.ts";
 import { walExists } from "../wal/wal.ts";
 import { WalError } from "../wal/wal-error.ts";
 import {
@@ -19,6 +20,16 @@ export async function inspectData(disk: Disk, folder: DataFolder): Promise<Exclu
   const verdict = judgeData(await surveyData(disk, folder));
   if (verdict.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${verdict.reason}`);
   return verdict;
+}
+
+/** Throws if the data dir or the log is another program's or a newer release's. Call it before anything is created there, even a lock. */
+export async function refuseForeignData(disk: Disk, folder: DataFolder): Promise<void> {
+  await checkDataFolder(disk, folder);
+  if (await isPrepared(disk, folder)) return;
+  await inspectData(disk, folder).catch((error: unknown) => {
+    // `recover` reports a damaged log together with the remedy.
+    if (!(error instanceof WalError || error instanceof WireError)) throw error;
+  });
 }
 
 /**

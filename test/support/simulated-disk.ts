@@ -178,7 +178,7 @@ export class SimulatedDisk implements Disk {
   #folder(operation: string, path: string): FolderNode {
     let node: Node | undefined = this.#root;
     for (const name of namesOf(path)) node = node?.kind === "folder" ? node.current.get(name) : undefined;
-    if (node?.kind !== "folder") throw failure(operation, path, "ENOENT");
+    if (node?.kind !== "folder") throw failure(operation, path, node ? "ENOTDIR" : "ENOENT");
     return node;
   }
 

@@ -87,7 +87,8 @@ test("a data dir of etcd's is refused by name", async () => {
   const { status, error } = ours("migrate", "--data-dir", dataDir, "--target-version", "3.5");
   expect(status).toBe(1);
   expect(error).toBe(
-    `Error: data dir ${dataDir} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd`,
+    `Error: data dir ${dataDir} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd, ` +
+      `or give "snapshot restore" the file ${dataDir}/member/snap/db and --skip-hash-check`,
   );
 });
 

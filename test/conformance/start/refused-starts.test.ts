@@ -89,12 +89,14 @@ test("the log of an etcd that runs is refused, and stays as it is", async () => 
   const [folder, wal] = [tempFolder(), join(tempFolder(), "wal")];
   await startEtcd(folder, `--wal-dir=${wal}`);
   const before = readdirSync(wal);
-  for (const dataDir of [join(folder, "new"), tempFolder()]) {
+  const empty = tempFolder();
+  for (const dataDir of [join(folder, "new"), empty]) {
     const ended = startToEnd(dataDir, ...ANY_PORTS, `--wal-dir=${wal}`);
     expect(ended.status).toBe(1);
     expect(ended.last).toContain("is etcd's");
   }
   expect(readdirSync(wal)).toEqual(before);
+  expect(readdirSync(empty)).toEqual([]);
 });
 
 test("a data dir of a newer release is refused", async () => {

@@ -108,7 +108,7 @@ describe("a received snapshot", () => {
     expect((await disk.list("/data/member")).filter((name) => name.startsWith("store-"))).toEqual([
       `store-${index.toString(16).padStart(16, "0")}`,
     ]);
-    expect(await disk.list(folder.snapshots)).toEqual([]);
+    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
   test("is whole even if the same one comes twice at the same time, and one of them is not wanted", async () => {
@@ -120,7 +120,7 @@ describe("a received snapshot", () => {
     await installer.discard(second);
     await install();
     expect(replica.machine.mvcc.keyCount).toBe(5);
-    expect(await disk.list(folder.snapshots)).toEqual([]);
+    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
   test("that breaks off leaves nothing behind", async () => {
@@ -130,7 +130,7 @@ describe("a received snapshot", () => {
       throw new Error("connection reset");
     }
     await expect(installer.receive(metadata(), broken())).rejects.toThrow("connection reset");
-    expect(await disk.list(folder.snapshots)).toEqual([]);
+    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
   test.each(["snap.db", "store-"])(
@@ -143,7 +143,7 @@ describe("a received snapshot", () => {
       const received = installer.receive(metadata(), body());
       await expect(received).rejects.toThrow("the disk is full: make room on it");
       await expect(received).rejects.toBeInstanceOf(DiskError);
-      expect(await disk.list(folder.snapshots)).toEqual([]);
+      expect(await disk.list(folder.snapshots)).toEqual(["db"]);
       expect(replica.storeFolder).toBe("/data/member/store-0");
     },
   );
@@ -151,9 +151,9 @@ describe("a received snapshot", () => {
   test("that nobody installs is discarded once its index is applied", async () => {
     installer.take(index, await installer.receive(metadata(), body()));
     await installer.discardOvertaken(index - 1);
-    expect(await disk.list(folder.snapshots)).toHaveLength(1);
+    expect(await disk.list(folder.snapshots)).toHaveLength(2);
     await installer.discardOvertaken(index);
-    expect(await disk.list(folder.snapshots)).toEqual([]);
+    expect(await disk.list(folder.snapshots)).toEqual(["db"]);
   });
 
   test("leaves the old store open for reads that began before", async () => {

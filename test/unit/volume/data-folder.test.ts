@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/volume/data-folder.ts";
+import { readSmallFile, writeDurableFile } from "../../../server/volume/durable-file.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 
 describe("the data folder", () => {
@@ -32,6 +33,29 @@ describe("the data folder", () => {
     await disk.makeFolder("/data/member/snap");
     await disk.open("/data/member/snap/db", "create");
     await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("written by etcd");
+  });
+
+  test("has a directory in the place of etcd's database, also after a power cut", async () => {
+    const disk = new SimulatedDisk();
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await disk.cutPower().list("/data/member/snap/db")).toEqual(["README"]);
+  });
+
+  test("of an older release gets that directory and keeps its format", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member");
+    await writeDurableFile(disk, "/data/member/format", "1\n");
+    await prepareDataFolder(disk, dataFolder("/data", undefined));
+    expect(await disk.list("/data/member/snap/db")).toEqual(["README"]);
+    expect(await readSmallFile(disk, "/data/member/format")).toBe("1\n");
+  });
+
+  test("of an older release is refused once etcd has written to it", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeFolder("/data/member/snap");
+    await writeDurableFile(disk, "/data/member/format", "1\n");
+    await disk.open("/data/member/snap/db", "create");
+    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow("etcd has written to it");
   });
 
   test("with an unfinished restore is refused", async () => {
