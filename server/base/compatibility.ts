@@ -21,6 +21,8 @@ export interface Compatibility {
   /** The most streams at a time that a port with TLS for both calls and HTTP offers. */
   readonly maxTlsStreams: number;
   readonly removedFlags: RegExp | undefined;
+  /** Whether an `experimental-` flag beside its new name is refused. Otherwise the new name wins. */
+  readonly refusesBothNames: boolean;
   /** Of which only one may be given, as a refusal names them. */
   readonly bootstrapFlags: string;
   readonly unknownGates: readonly string[];
@@ -54,6 +56,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     unreadableText: "unexpected EOF",
     maxTlsStreams: 2 ** 32 - 1,
     removedFlags: undefined,
+    refusesBothNames: true,
     bootstrapFlags: '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"',
     unknownGates: ["FastLeaseKeepAlive", "PriorityRequest"],
     advertisesSockets: false,
@@ -74,7 +77,8 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     alarmSuffix: "",
     unreadableText: "proto: cannot parse invalid wire-format data",
     maxTlsStreams: 2 ** 31 - 1,
-    removedFlags: /^(?:experimental-|discovery$|discovery-proxy$)/,
+    removedFlags: /^(?:discovery|discovery-proxy)$/,
+    refusesBothNames: false,
     bootstrapFlags: '"initial-cluster", "discovery-endpoints" or "discovery-srv"',
     unknownGates: [],
     advertisesSockets: true,

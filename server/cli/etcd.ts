@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
+import { decodeYaml } from "../config/go-yaml.ts";
 import { helpText, USAGE } from "../config/help.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
@@ -12,7 +13,7 @@ import { serve } from "../main/serve.ts";
 
 /** The `etcd` command: etcd's flags, etcd's exit codes. */
 export async function etcdMain(args: readonly string[]): Promise<void> {
-  const loaded = loadConfig({ args, env: process.env, readFile: (path) => readFileSync(path, "utf8") });
+  const loaded = loadConfig({ args, env: process.env, readFile: (path) => decodeYaml(readFileSync(path)) });
   switch (loaded.kind) {
     case "help":
       process.stdout.write(helpText());

@@ -65,6 +65,8 @@ const OPERATORS_OWN: ReadonlySet<string> = new Set([
 /** The operator names every later release: a newer image alone must not raise the data of a cluster. */
 const UNSAID_RELEASE = "--compatibility=3.6";
 
+const OLD_SKIP_SAN = /^--?experimental-peer-skip-client-san-verification(?:=|$)/;
+
 /** Where the peers of a member reach it. */
 export function peerUrlOf({ podName, peerHostSuffix, peerPort }: MemberPlace): string {
   return `http://${podName}.${peerHostSuffix}:${String(peerPort)}`;
@@ -85,8 +87,10 @@ export function memberConfig(
   etcdFlags: readonly string[],
 ): { readonly config: Config; readonly warnings: readonly ConfigWarning[] } {
   refuseOperatorsOwn(etcdFlags);
+  // With TLS the pod sets this flag under its new name, and 3.6 refuses both names together.
+  const userFlags = etcdFlags.filter((flag) => place.tls === "off" || !OLD_SKIP_SAN.test(flag));
   const loaded = loadConfig({
-    args: [UNSAID_RELEASE, ...etcdFlags, ...derivedFlags(place)],
+    args: [UNSAID_RELEASE, ...userFlags, ...derivedFlags(place)],
     env: {},
     readFile: () => "",
   });

@@ -3,11 +3,11 @@ import type { AuthTokenConfig } from "./auth-token.ts";
 import { parseAutoCompaction } from "./auto-compaction.ts";
 import type { AutoCompaction } from "./auto-compaction.ts";
 import { openSslCipher } from "./cipher-suites.ts";
-import type { Config, LogLevel, TlsConfig } from "./config.ts";
+import type { Config, TlsConfig } from "./config.ts";
 import { clusterToken, discoveryOf } from "./discovery.ts";
 import { parseInitialCluster } from "./initial-cluster.ts";
 import type { InitialMember } from "./initial-cluster.ts";
-import { logOutputsOf, parseLogRotation } from "./log-settings.ts";
+import { logLevelOf, logOutputsOf, parseLogRotation } from "./log-settings.ts";
 import type { LogFormat, LogRotation } from "./log-settings.ts";
 import { optionNamed } from "./options.ts";
 import type { OptionName } from "./options.ts";
@@ -142,7 +142,7 @@ function auth(settings: Settings, authToken: AuthTokenConfig) {
 function observation(settings: Settings, logRotation: LogRotation | undefined) {
   return {
     metrics: settings.get("metrics") === "extensive" ? ("extensive" as const) : ("basic" as const),
-    logLevel: settings.get("log-level") as LogLevel,
+    logLevel: logLevelOf(settings) ?? "info",
     logFormat: (settings.get("log-format") || "json") as LogFormat,
     logOutputs: logOutputsOf(settings),
     logRotation,

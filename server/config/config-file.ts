@@ -1,6 +1,6 @@
-import { createRequire } from "node:module";
-import type * as Yaml from "yaml";
 import { isMapping } from "../base/is-mapping.ts";
+import { parseInteger } from "./go-value.ts";
+import { parseGoYaml, withYamlBoolean } from "./go-yaml.ts";
 import { parseOptionValue } from "./option-value.ts";
 import { flagNamed } from "./options.ts";
 import { accepted, rejected } from "./parsed.ts";
@@ -93,14 +93,16 @@ interface Entry {
 /**
  * Reads a configuration file: YAML or JSON with the flags' names as keys, TLS and discovery in sections of their own. A
  * key without a value leaves the default in place; a key that is no flag is only warned of, as etcd passes over it, except
- * in a section: there an unknown key may be what keeps strangers out.
+ * in a section: there an unknown key may be what keeps strangers out. As in etcd, the case of a key does not matter.
  */
 export function readConfigFile(path: string, text: string): ConfigFile {
   const document = parseDocument(text);
   if (!document.ok) return refusal(`cannot read the configuration file ${path}: ${document.reason}`);
   const given = new Map<string, string>();
   const warnings: ConfigWarning[] = [];
-  for (const [key, value] of Object.entries(document.value)) {
+  const keys = inLowerCase(document.value);
+  if (!keys.ok) return refusal(`cannot read the configuration file ${path}: ${keys.reason}`);
+  for (const [key, value] of keys.value) {
     const entries = entriesOf(key, value);
     if (!entries.ok) return refusal(entries.reason);
     for (const entry of entries.value.filter((candidate) => !isEmpty(candidate.value))) {
@@ -123,12 +125,14 @@ function readEntry(path: string, { key, flag, inSection, value }: Entry): ReadEn
   if (option === undefined || (!inSection && ONLY_IN_SECTION.has(option.name))) {
     const why = WITHOUT_EFFECT.get(key);
     if (why !== undefined) return passedOver(`${key} is accepted and has no effect`, { path, help: why });
-    return inSection && value !== false
+    return inSection && withYamlBoolean(value) !== false
       ? refusal(`${key} in ${path} is no setting: remove it or correct its name`)
       : passedOver("unrecognized key in the configuration file", { path, key });
   }
   const text = textOf(option, value);
   if (text === undefined) return refusal(`invalid value for ${key} in ${path}: not a value of this kind`);
+  // A path with a replaced character would name another file.
+  if (text.includes("\uFFFD")) return refusal(`invalid value for ${key} in ${path}: not UTF-8; save the file as UTF-8`);
   const parsed = parseOptionValue(option, text);
   if (!parsed.ok) return refusal(`invalid value for ${key} in ${path}: ${parsed.reason}`);
   return { kind: "setting", flag: option.name, text };
@@ -143,10 +147,8 @@ type Document =
   | { readonly ok: false; readonly reason: string };
 
 function parseDocument(text: string): Document {
-  // Not before it is needed: few starts have a file.
-  const yaml = createRequire(import.meta.url)("yaml") as typeof Yaml;
   try {
-    const value: unknown = yaml.parse(text) ?? {};
+    const value: unknown = parseGoYaml(text) ?? {};
     return isMapping(value) ? { ok: true, value } : { ok: false, reason: "it is not a mapping of keys to values" };
   } catch (error) {
     return { ok: false, reason: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) };
@@ -157,7 +159,7 @@ function parseDocument(text: string): Document {
 function entriesOf(key: string, value: unknown): Parsed<readonly Entry[]> {
   const section = Object.hasOwn(SECTIONS, key) ? SECTIONS[key] : undefined;
   return section === undefined
-    ? accepted([{ key, flag: OTHER_KEYS[key] ?? key, inSection: false, value }])
+    ? accepted([{ key, flag: Object.hasOwn(OTHER_KEYS, key) ? OTHER_KEYS[key] : key, inSection: false, value }])
     : entriesIn(section, key, value);
 }
 
@@ -167,7 +169,9 @@ function entriesIn(section: Section, path: string, value: unknown): Parsed<reado
   if (!isMapping(value)) return rejected(`invalid ${path}`);
   const sections = new Map(Object.entries(section.sections ?? {}));
   const entries: Entry[] = [];
-  for (const [inner, innerValue] of Object.entries(value)) {
+  const keys = inLowerCase(value);
+  if (!keys.ok) return rejected(`invalid ${path}: ${keys.reason}`);
+  for (const [inner, innerValue] of keys.value) {
     const key = `${path}.${inner}`;
     const within = sections.get(inner);
     if (within === undefined) entries.push({ key, flag: flagOf(section, inner), inSection: true, value: innerValue });
@@ -178,6 +182,17 @@ function entriesIn(section: Section, path: string, value: unknown): Parsed<reado
     }
   }
   return accepted(entries);
+}
+
+/** The entries of a mapping under lower-case keys. Two spellings of one key are refused if both have a value. */
+function inLowerCase(mapping: Readonly<Record<string, unknown>>): Parsed<readonly (readonly [string, unknown])[]> {
+  const spellings = new Map<string, string>();
+  for (const key of Object.keys(mapping).filter((each) => !isEmpty(mapping[each]))) {
+    const other = spellings.get(key.toLowerCase());
+    if (other !== undefined) return rejected(`${other} and ${key} are the same key: remove one of them`);
+    spellings.set(key.toLowerCase(), key);
+  }
+  return accepted([...spellings].map(([key, spelling]) => [key, mapping[spelling]]));
 }
 
 function flagOf({ prefix, names }: Section, key: string): string | undefined {
@@ -192,14 +207,17 @@ function flagsIn({ names, sections = {} }: Section): readonly string[] {
 /** The text that would stand after the flag. A bare number for a duration is nanoseconds, as in etcd's files. */
 function textOf(option: Option, value: unknown): string | undefined {
   if (Array.isArray(value)) return value.every(isScalar) ? value.map(String).join(",") : undefined;
-  if (option.kind === "duration" && typeof value === "number") return `${value}ns`;
-  return isScalar(value) ? String(value) : undefined;
+  if (!isScalar(value)) return undefined;
+  if (option.kind === "bool") return String(withYamlBoolean(value));
+  if (option.kind !== "duration") return String(value);
+  const count = parseInteger(String(value), "int");
+  return count.ok ? `${count.value}ns` : String(value);
 }
 
 function isEmpty(value: unknown): boolean {
   return value === null || value === undefined || value === "" || (Array.isArray(value) && value.length === 0);
 }
 
-function isScalar(value: unknown): value is string | number | boolean {
-  return typeof value === "string" || typeof value === "number" || typeof value === "boolean";
+function isScalar(value: unknown): value is string | number | bigint | boolean {
+  return ["string", "number", "bigint", "boolean"].includes(typeof value);
 }

@@ -9,7 +9,8 @@ const INTRODUCTION = `# Flags of the server
 
 <!-- Generated from server/config by \`npm run generate\`. -->
 
-The server takes etcd 3.7's flags, and as 3.6 the removed ones, too. \`-x\`, \`--x\`, \`--x=value\` and \`--x value\` are all one; a flag that is true or
+The server takes etcd 3.7's flags and etcd 3.6's \`--experimental-*\` flags. \`--discovery\` and \`--discovery-proxy\` need \`--compatibility=3.6\`.
+\`-x\`, \`--x\`, \`--x=value\` and \`--x value\` are all one; a flag that is true or
 false takes its value only after \`=\`; the later of two wins. Durations are written \`100ms\`, \`1m30s\`, \`2h\`.
 
 Every flag can also be set in the environment, but not in both places at once. With \`--config-file\` (or
@@ -19,6 +20,10 @@ concerns v3 discovery is under \`discovery-config\` alone, in etcd's form: \`tok
 in nanoseconds, and two mappings more, \`secure\` (\`cert\`, \`key\`, \`cacert\`, \`insecure-transport\`,
 \`insecure-skip-tls-verify\`) and \`auth\` (\`username\`, \`password\`). \`server-name\` under \`secure\` is accepted without effect,
 as in etcd: the certificate has to be for the endpoint's host.
+
+The file is read as etcd reads it. It may be UTF-8, or UTF-16 with a byte-order mark. Keys ignore case, and the last of two equal keys
+wins. Booleans and numbers follow YAML 1.1: \`yes\`, \`no\`, \`on\`, \`off\`, \`y\` and \`n\` are booleans, and \`010\` is octal.
+Unlike etcd, Kvorum refuses two spellings of one key, and settings in a second YAML document.
 
 **works**: as in etcd. **ignored**: accepted, without effect.
 `;

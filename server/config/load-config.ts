@@ -4,9 +4,10 @@ import { buildConfig } from "./build-config.ts";
 import { readConfigFile } from "./config-file.ts";
 import type { Config } from "./config.ts";
 import { addEnvironment, variableOf } from "./environment.ts";
-import type { Environment, WithEnvironment } from "./environment.ts";
+import type { Environment } from "./environment.ts";
 import type { Given } from "./given.ts";
 import { ignoredWarnings } from "./ignored-warnings.ts";
+import { refuseMovedDataDir } from "./moved-data-dir.ts";
 import { parseArguments } from "./parse-arguments.ts";
 import { refusal } from "./refusal.ts";
 import type { ConfigWarning, Refusal } from "./refusal.ts";
@@ -44,13 +45,17 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const release = parsed.given.get("compatibility") ?? sources.env[variableOf("compatibility")];
   if (isTrue(parsed.given.get("version"))) return { kind: "version", version: compatibilityNamed(release).version };
   const path = parsed.given.get("config-file") || sources.env[variableOf("config-file")];
-  const source = path ? readFileSettings(path, sources) : addEnvironment(parsed.given, sources.env);
+  const file = path ? fileAt(path, sources) : undefined;
+  if (file?.kind === "refused") return file;
+  const source = file ? readConfigFile(file.path, file.text) : addEnvironment(parsed.given, sources.env);
   if (source.kind !== "given") return source;
   // A file replaces all other flags. This one stands for the choice of a binary, and ignoring it would raise the data.
   const given = release ? new Map([...source.given, ["compatibility", release]]) : source.given;
   const known = flagsOfRelease(given, parsed.given);
   if (known.kind !== "given") return known;
-  return configFrom(known.given, [...source.warnings, ...known.warnings], sources.defaultHost, !path);
+  const loaded = configFrom(known.given, [...source.warnings, ...known.warnings], sources.defaultHost, !path);
+  if (!file || loaded.kind !== "run") return loaded;
+  return refuseMovedDataDir(file, loaded.config.dataDir, sources.readFile) ?? loaded;
 }
 
 function configFrom(
@@ -75,9 +80,9 @@ function configFrom(
   return { kind: "run", config: config.value, warnings };
 }
 
-function readFileSettings(path: string, { readFile }: ConfigSources): WithEnvironment {
+function fileAt(path: string, { readFile }: ConfigSources): { kind: "file"; path: string; text: string } | Refusal {
   try {
-    return readConfigFile(path, readFile(path));
+    return { kind: "file", path, text: readFile(path) };
   } catch (error) {
     return refusal(`cannot read the configuration file ${path}: ${messageOf(error)}`);
   }

@@ -1,3 +1,4 @@
+import { LOG_LEVELS, type LogLevel } from "./config.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 import type { Settings } from "./settings.ts";
@@ -40,6 +41,12 @@ export function flawOfLogOutputs(settings: Settings): string | undefined {
   return ["", "json", "console"].includes(format)
     ? undefined
     : `unknown log format: ${format}, supported values json, console`;
+}
+
+/** The level that --log-level names. Like etcd's logger, it ignores case and takes "warning" and the empty string. */
+export function logLevelOf(settings: Settings): LogLevel | undefined {
+  const text = settings.get("log-level").toLowerCase() || "info";
+  return text === "warning" ? "warn" : LOG_LEVELS.find((level) => level === text);
 }
 
 /** `stderr`, `stdout` or paths of files, each once. */

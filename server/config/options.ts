@@ -34,8 +34,6 @@ export interface OptionGroup {
 
 const BY_NAME: ReadonlyMap<string, Option> = new Map(OPTIONS.map((option) => [option.name, option]));
 
-const ALIASES_BY_NAME: ReadonlyMap<string, Alias> = new Map(ALIASES.map((alias) => [alias.name, alias]));
-
 /** The old names as flags of their own: each reads its values, and defaults, as what replaced it does. */
 export const ALIAS_OPTIONS: readonly Option[] = ALIASES.map(optionOfAlias);
 
@@ -68,11 +66,6 @@ export function flagNamed(name: string): Option | undefined {
 /** The flag of this present name. */
 export function optionNamed(name: OptionName): Option {
   return must(BY_NAME.get(name), `there is an option ${name}`);
-}
-
-/** The alias of this name, if it is one. */
-export function aliasNamed(name: string): Alias | undefined {
-  return ALIASES_BY_NAME.get(name);
 }
 
 function optionOfAlias(alias: Alias): Option {

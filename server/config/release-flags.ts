@@ -1,10 +1,8 @@
 import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
 import { minorText } from "../base/minor-version.ts";
-import { replacementOf } from "./aliases.ts";
 import type { WithEnvironment } from "./environment.ts";
 import type { FeatureGates } from "./feature-gates.ts";
 import type { Given } from "./given.ts";
-import { aliasNamed } from "./options.ts";
 import { usageError, warning } from "./refusal.ts";
 
 /**
@@ -17,16 +15,13 @@ export function flagsOfRelease(given: Given, commandLine: Given): WithEnvironmen
   const gate = unknownGates.find((name) => given.get("feature-gates")?.includes(name));
   if (gate !== undefined) return usageError(`unrecognized feature gate: ${gate} (not with ${where})`);
   const isRemoved = (name: string): boolean => removedFlags?.test(name) ?? false;
-  const advice = (name: string): string => {
-    const alias = aliasNamed(name);
-    return `removed with ${where}${alias ? `: use ${replacementOf(alias)}` : ""}`;
-  };
+  const advice = `removed with ${where}`;
   const typed = [...commandLine.keys()].find(isRemoved);
-  if (typed !== undefined) return usageError(`flag provided but not defined: -${typed} (${advice(typed)})`);
+  if (typed !== undefined) return usageError(`flag provided but not defined: -${typed} (${advice})`);
   return {
     kind: "given",
     given: new Map([...given].filter(([name]) => !isRemoved(name))),
-    warnings: [...given.keys()].filter(isRemoved).map((name) => warning(`${name} is ignored (${advice(name)})`)),
+    warnings: [...given.keys()].filter(isRemoved).map((name) => warning(`${name} is ignored (${advice})`)),
   };
 }
 

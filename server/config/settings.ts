@@ -1,6 +1,6 @@
 import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
-import { ALIASES, deprecationOf } from "./aliases.ts";
+import { ALIASES, deprecationOf, replacementOf } from "./aliases.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
 import type { FeatureGate } from "./feature-gates.ts";
 import { parseOptionValue } from "./option-value.ts";
@@ -63,7 +63,7 @@ export class Settings {
 export type ResolvedSettings =
   { readonly kind: "settings"; readonly settings: Settings; readonly warnings: readonly ConfigWarning[] } | Refusal;
 
-/** Brings old names under their present ones. An old name and its present one together are refused. */
+/** Brings old names under their present ones. If both are given, 3.6 refuses them and in 3.7 the present one wins. */
 export function resolveSettings(given: Given): ResolvedSettings {
   const texts = new Map<OptionName, string>();
   const writtenAs = new Map<OptionName, string>();
@@ -71,20 +71,39 @@ export function resolveSettings(given: Given): ResolvedSettings {
     const text = given.get(name);
     if (text !== undefined) texts.set(name, text);
   }
+  const { refusesBothNames } = compatibilityNamed(given.get("compatibility"));
+  const warnings = [...deprecations(given)];
   for (const alias of ALIASES) {
     const text = given.get(alias.name);
     if (text === undefined) continue;
-    if ("gate" in alias) {
-      const gates = given.get("feature-gates") ?? "";
-      if (gates.includes(alias.gate)) return bothGateAndFlag(alias.name, alias.gate, text, gates);
-      texts.set("feature-gates", `${texts.get("feature-gates") ?? ""},${alias.gate}=${text}`);
-    } else {
-      if (given.has(alias.flag)) return refusal(bothNames(alias.name, alias.flag));
+    const conflict = refusesBothNames ? conflictOf(alias, text, given) : undefined;
+    if (conflict) return conflict;
+    if (hasNewName(alias, given)) {
+      warnings.push(warning(`--${alias.name} is ignored, because ${replacementOf(alias, "…")} is set too`));
+      continue;
+    }
+    warnings.push(warning(deprecationOf(alias, text)));
+    if ("gate" in alias) texts.set("feature-gates", `${texts.get("feature-gates") ?? ""},${alias.gate}=${text}`);
+    else {
       texts.set(alias.flag, text);
       writtenAs.set(alias.flag, alias.name);
     }
   }
-  return { kind: "settings", settings: new Settings(texts, writtenAs), warnings: deprecations(given) };
+  return { kind: "settings", settings: new Settings(texts, writtenAs), warnings };
+}
+
+type KnownAlias = (typeof ALIASES)[number];
+
+function hasNewName(alias: KnownAlias, given: Given): boolean {
+  if ("flag" in alias) return given.has(alias.flag);
+  return (given.get("feature-gates") ?? "").split(",").some((part) => part.split("=")[0]?.trim() === alias.gate);
+}
+
+/** etcd 3.6's refusal of an old name beside its new one. */
+function conflictOf(alias: KnownAlias, text: string, given: Given): Refusal | undefined {
+  if ("flag" in alias) return given.has(alias.flag) ? refusal(bothNames(alias.name, alias.flag)) : undefined;
+  const gates = given.get("feature-gates") ?? "";
+  return gates.includes(alias.gate) ? bothGateAndFlag(alias.name, alias.gate, text, gates) : undefined;
 }
 
 function bothNames(old: string, present: string): string {
@@ -106,9 +125,8 @@ function gatesOf(text: string): ValueOfKind["feature-gates"] {
 }
 
 function deprecations(given: Given): readonly ConfigWarning[] {
-  const ofAliases = ALIASES.filter((alias) => given.has(alias.name)).map(deprecationOf);
   const ofOptions = OPTIONS.filter((option) => given.has(option.name)).map((option) =>
     "deprecation" in option ? option.deprecation : undefined,
   );
-  return [...ofOptions, ...ofAliases].filter((text) => text !== undefined).map((text) => warning(text));
+  return ofOptions.filter((text) => text !== undefined).map((text) => warning(text));
 }

@@ -1,7 +1,6 @@
 import { openSslCipher } from "./cipher-suites.ts";
-import { LOG_LEVELS } from "./config.ts";
 import { flawOfDiscovery } from "./discovery.ts";
-import { flawOfLogOutputs } from "./log-settings.ts";
+import { flawOfLogOutputs, logLevelOf } from "./log-settings.ts";
 import { isIpAddress, isTlsUrl, splitHostPort } from "./server-url.ts";
 import type { ServerUrl } from "./server-url.ts";
 import type { Settings } from "./settings.ts";
@@ -49,8 +48,7 @@ function logging(settings: Settings): string | undefined {
   const outputs = flawOfLogOutputs(settings);
   if (outputs !== undefined) return outputs;
   const level = settings.get("log-level");
-  const isLevel = LOG_LEVELS.some((known) => known === level);
-  return isLevel ? undefined : `unrecognized level: ${JSON.stringify(level)}`;
+  return logLevelOf(settings) ? undefined : `unrecognized level: ${JSON.stringify(level)}`;
 }
 
 function boundUrls(settings: Settings): string | undefined {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { decodeYaml } from "../../../server/config/go-yaml.ts";
 import { refused, run, warningsOf } from "./load.ts";
 
 /** What is odd about the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
@@ -151,6 +152,10 @@ discovery-config:
   test.each([
     ["heartbeat-interval: x", "invalid value for heartbeat-interval in /etcd.yml: parse error"],
     ["name: {a: b}", "invalid value for name in /etcd.yml: not a value of this kind"],
+    ["data-dir: a\nData-Dir: b", "data-dir and Data-Dir are the same key"],
+    ["name: a\n---\ndata-dir: d", 'settings after a second "---"'],
+    ["data-dir: caf\uFFFD", "save the file as UTF-8"],
+    ["d\0a\0", "save it as UTF-8"],
     ["- a", "cannot read the configuration file /etcd.yml: it is not a mapping of keys to values"],
     ["peer-transport-security: 3", "invalid peer-transport-security"],
     [
@@ -173,6 +178,47 @@ discovery-config:
     const refusal = refused("--config-file /etcd.yml", withFile(text));
     expect(refusal.exitCode).toBe(1);
     expect(refusal.message).toMatch(message);
+  });
+
+  test.each([
+    ["strict-reconfig-check: no", { strictReconfigCheck: false }],
+    ["pre-vote: Off", { preVote: false }],
+    ["force-new-cluster: yes", { forceNewCluster: true }],
+    ["log-level: INFO", { logLevel: "info" }],
+    ["log-level: Warning", { logLevel: "warn" }],
+    ["snapshot-count: 10_000", { snapshotCount: 10_000 }],
+    ["snapshot-count: 010", { snapshotCount: 8 }],
+    ["quota-backend-bytes: 8.589934592e+09", { quotaBackendBytes: 8_589_934_592 }],
+    ["initial-cluster-token: 12345678901234567890", { initialClusterToken: "12345678901234567890" }],
+    ["data-dir: 2024-01-02", { dataDir: "2024-01-02" }],
+    ["grpc-keepalive-timeout: 7_000_000_000", { grpcKeepaliveTimeoutMs: 7000 }],
+    ["data-dir: 12:30", { dataDir: "12:30" }],
+    ["data-dir: no", { dataDir: "no" }],
+    ["Data-Dir: d", { dataDir: "d" }],
+    ['{"NAME": "a"}', { dataDir: "a.etcd" }],
+    ["Peer-Transport-Security: {Cert-File: c, KEY-FILE: k}", { peerTls: { certFile: "c", keyFile: "k" } }],
+    ["data-dir: a\ndata-dir: d", { dataDir: "d" }],
+    ["base: &base {data-dir: d}\n<<: *base", { dataDir: "d" }],
+    ["---\ndata-dir: d\n---\n", { dataDir: "d" }],
+    ["\uFEFFdata-dir: d\r\nname: a\r\n", { dataDir: "d", name: "a" }],
+    ["# comment\rdata-dir: d\r", { dataDir: "d" }],
+  ])("may say %j", (text, config) => {
+    expect(run("--config-file /etcd.yml", withFile(text))).toMatchObject(config);
+  });
+
+  test("may be UTF-16 with a byte-order mark", () => {
+    const bytes = Buffer.from("\uFEFFdata-dir: dé", "utf16le");
+    expect([decodeYaml(bytes), decodeYaml(Buffer.from(bytes).swap16())]).toEqual(["data-dir: dé", "data-dir: dé"]);
+  });
+
+  test.each([
+    ["Data-Dir: d", "default.etcd", "d"],
+    ["data-dir: 007", "7", "007"],
+  ])("with %j does not abandon the data that an older release kept in %s", (text, former, current) => {
+    const files = { "/etcd.yml": text, [`${former}/member/format`]: "1" };
+    expect(refused("--config-file /etcd.yml", { files }).message).toContain(`write data-dir: "${former}"`);
+    const moved = { ...files, [`${current}/member/format`]: "1" };
+    expect(run("--config-file /etcd.yml", { files: moved }).dataDir).toBe(current);
   });
 
   test("is refused where it is missing", () => {

@@ -1,6 +1,9 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { must } from "../../../server/base/assert.ts";
+import { ALIASES, replacementOf } from "../../../server/config/aliases.ts";
 import { loadConfig } from "../../../server/config/load-config.ts";
-import { ALL_FLAGS } from "../../../server/config/options.ts";
+import type { Option } from "../../../server/config/option.ts";
+import { ALL_FLAGS, flagNamed } from "../../../server/config/options.ts";
 import type { FlagRow } from "../../support/flag-row.ts";
 
 function load(release: string, flags: string, env: Record<string, string> = {}) {
@@ -14,11 +17,20 @@ function saying(words: string): object {
   return { kind: "refused", message: expect.stringContaining(words) };
 }
 
+function warningWith(words: string): unknown {
+  return expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining(words) })]);
+}
+
 type Case = readonly [flags: string, older: object, newer: object];
 
 /** The compiler refuses a difference without a case. */
 const BY_ROW: Readonly<Record<FlagRow, Case>> = {
-  removedFlags: ["--experimental-initial-corrupt-check", RUNS, { ...USAGE, ...saying("use --feature-gates=") }],
+  removedFlags: ["--discovery-proxy=http://a:1", RUNS, { ...USAGE, ...saying("removed with --compatibility=3.7") }],
+  refusesBothNames: [
+    "--watch-progress-notify-interval=7s --experimental-watch-progress-notify-interval=5s",
+    saying("at the same time"),
+    { config: { watchProgressNotifyIntervalMs: 7000 }, warnings: warningWith("is ignored, because") },
+  ],
   bootstrapFlags: [
     "--initial-cluster=default=http://localhost:2380 --discovery-srv=a",
     saying('Choose one of "initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"'),
@@ -52,22 +64,61 @@ test.each<Case>([
   expect([load("3.6", flags), load("3.7", flags)]).toMatchObject([older, newer]);
 });
 
-test("a removed flag in a configuration file is ignored", () => {
-  const file = "experimental-initial-corrupt-check: true";
-  expect(loadConfig({ args: ["--config-file=f"], env: {}, readFile: () => file })).toMatchObject({
-    config: { featureGates: { InitialCorruptCheck: false } },
-  });
-});
+function isRemoved({ name, default: value }: Option): boolean {
+  const loaded = load("3.7", `--${name}=${value}`);
+  return loaded.kind === "refused" && loaded.message.includes("not defined");
+}
 
-test("3.7 has 25 flags less", () => {
-  const loaded = ALL_FLAGS.map((flag) => load("3.7", `--${flag.name}=${flag.default}`));
-  expect(loaded.filter((each) => each.kind === "refused" && each.message.includes("not defined"))).toHaveLength(25);
+test("3.7 has two flags less", () => {
+  expect(ALL_FLAGS.filter(isRemoved).map(({ name }) => name)).toEqual(["discovery", "discovery-proxy"]);
 });
 
 test("a removed flag in the environment is ignored with a warning", () => {
-  expect(load("3.7", "--name=default", { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true" })).toMatchObject({
-    config: { featureGates: { InitialCorruptCheck: false } },
-    warnings: expect.arrayContaining([expect.objectContaining({ message: expect.stringContaining("is ignored") })]),
+  expect(load("3.7", "--name=default", { ETCD_DISCOVERY: "http://a:1/t" })).toMatchObject({
+    config: { discovery: undefined },
+    warnings: warningWith("is ignored"),
+  });
+});
+
+describe.each(["3.6", "3.7"])("as %s, an experimental flag", (release) => {
+  const expected = {
+    config: { watchProgressNotifyIntervalMs: 5000, featureGates: { InitialCorruptCheck: true } },
+    warnings: warningWith("--watch-progress-notify-interval"),
+  };
+
+  test("works on the command line, as kubeadm passes it", () => {
+    const flags = "--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s";
+    expect(load(release, flags)).toMatchObject(expected);
+  });
+
+  test("works in the environment", () => {
+    const env = {
+      ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true",
+      ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL: "5s",
+    };
+    expect(load(release, "--name=default", env)).toMatchObject(expected);
+  });
+
+  test("works in a configuration file", () => {
+    const file = "experimental-initial-corrupt-check: true\nexperimental-watch-progress-notify-interval: 5s";
+    const args = [`--compatibility=${release}`, "--config-file=f"];
+    expect(loadConfig({ args, env: {}, readFile: () => file })).toMatchObject(expected);
+  });
+
+  test.each(ALIASES)("warns with the new name of $name", (alias) => {
+    const value = must(flagNamed(alias.name)).default;
+    expect(load(release, `--${alias.name}=${value}`)).toMatchObject({
+      warnings: warningWith(`Use '${replacementOf(alias, value)}'`),
+    });
+  });
+});
+
+test("in 3.7 a feature gate wins over its own experimental flag only", () => {
+  const flags =
+    "--experimental-initial-corrupt-check --experimental-enable-lease-checkpoint " +
+    "--feature-gates=InitialCorruptCheck=false,LeaseCheckpointPersist=true";
+  expect(load("3.7", flags)).toMatchObject({
+    config: { featureGates: { InitialCorruptCheck: false, LeaseCheckpoint: true, LeaseCheckpointPersist: true } },
   });
 });
 

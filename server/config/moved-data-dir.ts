@@ -1,0 +1,49 @@
+import { join, resolve } from "node:path";
+import { isMapping } from "../base/is-mapping.ts";
+import { yamlLibrary } from "./go-yaml.ts";
+import { refusal, type Refusal } from "./refusal.ts";
+
+type ReadFile = (path: string) => string;
+
+/**
+ * Older releases read the configuration file as YAML 1.2 with exact keys. With `Data-Dir: d`, for example, they kept their data in
+ * the default data dir. Refuses a start that would leave such data behind and begin with an empty data dir.
+ */
+export function refuseMovedDataDir(
+  { path, text }: { readonly path: string; readonly text: string },
+  dataDir: string,
+  readFile: ReadFile,
+): Refusal | undefined {
+  const former = formerDataDir(text);
+  if (former === undefined || resolve(former) === resolve(dataDir)) return undefined;
+  if (!holdsMember(former, readFile) || holdsMember(dataDir, readFile)) return undefined;
+  return refusal(
+    `${path} names the data dir ${JSON.stringify(dataDir)}, which holds no member. An older release read this file differently ` +
+      `and kept its data in ${JSON.stringify(former)}: move that folder, or write data-dir: ${JSON.stringify(former)}`,
+  );
+}
+
+function formerDataDir(text: string): string | undefined {
+  let file: unknown;
+  try {
+    file = yamlLibrary().parse(text, { logLevel: "error" });
+  } catch {
+    // They refused such a file.
+    return undefined;
+  }
+  if (!isMapping(file)) return undefined;
+  return textOf(file["data-dir"]) || `${textOf(file["name"]) || "default"}.etcd`;
+}
+
+function textOf(value: unknown): string {
+  return typeof value === "string" || typeof value === "number" || typeof value === "boolean" ? String(value) : "";
+}
+
+function holdsMember(dataDir: string, readFile: ReadFile): boolean {
+  try {
+    readFile(join(dataDir, "member/format"));
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,53 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { expect, test } from "vitest";
+import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+/** Every form here is one that YAML 1.2 or a strict reader takes for something else. */
+const FILE = `---
+defaults: &defaults
+  snapshot-count: 01_0
+  name: merged
+name: overwritten
+<<: *defaults
+Data-Dir: first
+Data-Dir: 12:30
+quota-backend-bytes: 8.589934592e+09
+pre-vote: no
+force-new-cluster: N
+log-level: INFO
+listen-client-urls: http://127.0.0.1:0
+listen-peer-urls: http://127.0.0.1:0
+---
+`;
+
+const EXPECTED = {
+  name: "merged",
+  "data-dir": "12:30",
+  "snapshot-count": 8,
+  "quota-backend-bytes": 8_589_934_592,
+};
+
+test.each(["etcd", "etcd-3.7", "source-3.7"])(
+  "%s reads a UTF-16 file with YAML 1.1 forms and mixed case",
+  async (name) => {
+    const folder = tempFolder();
+    const file = join(folder, "etcd.yml");
+    writeFileSync(file, `\uFEFF${FILE.replaceAll("\n", "\r\n")}`, "utf16le");
+    const [program, ...args] = serverBinary(name).command;
+    const server = spawn(program, [...args, "--config-file", file], {
+      cwd: folder,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    const exited = once(server, "exit");
+    let line = "{}";
+    for await (line of createInterface(server.stderr)) if (line.includes('"msg":"starting an etcd')) break;
+    server.kill("SIGKILL");
+    await exited;
+    expect(JSON.parse(line)).toMatchObject(EXPECTED);
+  },
+);

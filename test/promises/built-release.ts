@@ -1,0 +1,28 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { cacheFolder } from "../../tools/cache-folder.ts";
+import { repositoryRoot } from "../../tools/repository-root.ts";
+import type { Release } from "./releases.ts";
+
+/** Returns a folder with the release's sources, dependencies and `dist`. It is built once, in the cache folder. */
+export function builtRelease({ name, commit, install }: Release): string {
+  const folder = join(cacheFolder(), "releases", name);
+  const finished = join(folder, ".built");
+  if (existsSync(finished)) return folder;
+  if (spawnSync("git", ["cat-file", "-e", commit], { cwd: repositoryRoot }).status !== 0) {
+    throw new Error(`commit ${name} is not in this clone: run "git fetch --unshallow"`);
+  }
+  console.log(`building ${name} (once, kept in ${folder})`);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  const archive = join(folder, "sources.tar");
+  execFileSync("git", ["archive", "--output", archive, commit], { cwd: repositoryRoot });
+  execFileSync("tar", ["-xf", archive], { cwd: folder });
+  rmSync(archive);
+  const npm = (...args: readonly string[]): void => void execFileSync("npm", args, { cwd: folder, stdio: "inherit" });
+  npm(install, "--no-audit", "--no-fund", "--loglevel=error");
+  npm("run", "build", "--", "--no-check");
+  writeFileSync(finished, "");
+  return folder;
+}

@@ -1,0 +1,17 @@
+/** A released commit whose interfaces and data must keep working. */
+export interface Release {
+  /** The abbreviated hash, which also names the release's files. */
+  readonly name: string;
+  readonly commit: string;
+  /** The npm command that installs its dependencies. */
+  readonly install: "ci" | "install";
+  /** Whether a user can roll back to it: it must open the data dirs that the current code writes. */
+  readonly opensCurrentData: boolean;
+}
+
+/** Oldest first. After adding one, run `node test/promises/run.ts --record` and commit its list of interfaces. */
+export const RELEASES: readonly Release[] = [
+  // `npm ci` refuses this commit's lock file.
+  { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },
+  { name: "719ebaf0", commit: "719ebaf0b804b789bb936e8daa35907250cc12e1", install: "ci", opensCurrentData: true },
+];
