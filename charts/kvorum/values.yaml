@@ -1,4 +1,5 @@
 # Namespaces whose clusters are looked after. They have to exist. The operator gets a Role in each, which opens all its Secrets.
+# An empty list, [], means all namespaces, like watchAllNamespaces.
 watchNamespaces: [default]
 # All namespaces instead, with a ClusterRole: the operator can then read every Secret of the Kubernetes cluster.
 watchAllNamespaces: false

@@ -1,34 +1,35 @@
-import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { kubernetesBinaries } from "../../tools/kubernetes/binaries.ts";
+import { KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { BareApiServer } from "../support/bare-api-server.ts";
+import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { withFirstValues, withVersion } from "./chart/changed-charts.ts";
+import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts";
 
 /**
  * `npm run chart`: the Helm chart. `helm lint` has nothing to say; what `helm template` prints is taken by a real API
  * server in a server-side dry run, for the default values and for each that changes what is printed; values that cannot
  * be meant are refused by name; every example is taken; the admission policies say what they should.
+ * KVORUM_KUBERNETES chooses the version of the API server.
  */
-const CHART = join(repositoryRoot, "charts/kvorum");
 const EXAMPLES = join(CHART, "examples");
-const NAMESPACE = "kvorum-system";
 const WATCHED = ["team-a", "team-b"];
-/** Without this helm takes an old version for the server's. */
-const KUBERNETES = "1.34.0";
+const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
+const ALL_NAMESPACES = /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/;
 
 /** Values, and a line that must be in what they make. */
 const TAKEN: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
   ["the default values", [], /^(?![^]*kind: ClusterRoleBinding\n)[^]*--watch-namespaces=default\n/],
-  [
-    "all namespaces",
-    ["watchAllNamespaces=true"],
-    /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\n/,
-  ],
+  ["all namespaces", ["watchAllNamespaces=true"], ALL_NAMESPACES],
+  ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
   ["no admission policies", ["guardNamespaces=false"], /^(?![^]*Admission)/],
-  ["the values of an older chart", ["guardNamespaces=null"], /kind: ValidatingAdmissionPolicy\n/],
+  [
+    "the values of an older chart",
+    ["guardNamespaces=null"],
+    HAS_POLICIES ? /kind: ValidatingAdmissionPolicy\n/ : /^(?![^]*Admission)/,
+  ],
   [
     "namespaces to watch",
     [`watchNamespaces={${WATCHED.join(",")}}`],
@@ -45,6 +46,12 @@ const TAKEN: readonly (readonly [title: string, values: readonly string[], expec
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
   ["an alert", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],
   ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],
+  ["the operator's own namespace label", ["podMonitor.enabled=true"], /honorLabels: true\n---/],
+  [
+    "a job for each cluster, as etcd's mixin selects it",
+    ["podMonitor.enabled=true"],
+    /_namespace, __meta_kubernetes_pod_label_kvorum_io_cluster\]\s+separator: \/\s+targetLabel: job\s+replacement: etcd\/\$1/,
+  ],
   [
     "arguments and environment",
     ["extraArgs={--resync-period=5m},extraEnv[0].name=TZ,extraEnv[0].value=UTC"],
@@ -94,10 +101,9 @@ const monitoringKind = (kind: string, singular = kind.toLowerCase()): object => 
   },
 });
 
-const helmPath = join(kubernetesBinaries(), "helm");
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
-  const lint = helm("lint", CHART, "--strict", `--kube-version=${KUBERNETES}`);
+  const lint = helm("lint", CHART, "--strict", KUBE_VERSION);
   verdicts.check(lint.isDone && !/\[(WARNING|ERROR)\]/.test(lint.text), `helm lint has nothing to say: ${lint.text}`);
   for (const [values, named] of REFUSED) {
     const { isDone, text } = template([values]);
@@ -106,12 +112,16 @@ await verdicts.conclude(async () => {
   const server = await BareApiServer.start();
   try {
     await prepare(server);
-    for (const [title, values, expected] of TAKEN) taken(server, title, values, expected);
+    taken(server, "the definitions", template([]), /kind: CustomResourceDefinition\n/);
+    // The definitions are the same in every form, and most of the work for the API server.
+    for (const [title, values, expected] of TAKEN)
+      taken(server, title, template(["crds.install=false", ...values]), expected);
+    checkChangedCharts(server);
     for (const name of readdirSync(EXAMPLES).filter((each) => each.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
       verdicts.check(isDone, `the example ${name} is taken${isDone ? "" : `: ${text}`}`);
     }
-    await checkPolicies(server);
+    if (HAS_POLICIES) await checkPolicies(server);
   } finally {
     await server.stop();
   }
@@ -132,12 +142,24 @@ async function prepare(server: BareApiServer): Promise<void> {
   );
 }
 
-function taken(server: BareApiServer, title: string, values: readonly string[], expected: RegExp): void {
-  const made = template(values);
+function taken(server: BareApiServer, title: string, made: Answer, expected: RegExp): void {
   if (!made.isDone) return void verdicts.check(false, `${title}: ${made.text}`);
   const { isDone, text } = dryRun(server, ["-f", "-"], made.text);
   verdicts.check(isDone, `${title}: the API server takes it${isDone ? "" : `: ${text}`}`);
   verdicts.check(expected.test(made.text), `${title}: what is printed shows it`);
+}
+
+function checkChangedCharts(server: BareApiServer): void {
+  taken(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: "kvorum-0.1.0_abc123"/);
+  taken(server, "a long version", withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`), /chart: "[^"]*_a{49}"/);
+  taken(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
+  const listed = withFirstValues([`watchNamespaces={${WATCHED.join(",")}}`, "podMonitor.enabled=true"]);
+  taken(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
+  const { isDone, text } = withFirstValues(["watchNamespaces=null"]);
+  verdicts.check(
+    !isDone && text.includes("watchNamespaces"),
+    "the first release's values without the list are refused",
+  );
 }
 
 /** What users are told about namespaces that the operator looks after, and about the others. */
@@ -159,23 +181,6 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
   verdicts.check(remove(other).isDone, "another one can");
 }
 
-function template(values: readonly string[]): { readonly isDone: boolean; readonly text: string } {
-  return helm(
-    "template",
-    "kvorum",
-    CHART,
-    `--namespace=${NAMESPACE}`,
-    `--kube-version=${KUBERNETES}`,
-    ...values.map((each) => `--set=${each}`),
-  );
-}
-
-function dryRun(server: BareApiServer, args: readonly string[], input?: string): ReturnType<BareApiServer["kubectl"]> {
+function dryRun(server: BareApiServer, args: readonly string[], input?: string): Answer {
   return server.kubectl(["apply", "--server-side", "--dry-run=server", "--validate=strict", ...args], input);
-}
-
-function helm(...args: readonly string[]): { readonly isDone: boolean; readonly text: string } {
-  const { status, stdout, stderr, error } = spawnSync(helmPath, args, { encoding: "utf8" });
-  if (error) throw error;
-  return { isDone: status === 0, text: status === 0 ? stdout : `${stdout}${stderr}` };
 }

@@ -11,10 +11,22 @@ app.kubernetes.io/name: kvorum-operator
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
 
+{{/* A version as a label value. Flux appends build metadata, as in 0.1.0+abc123. */}}
+{{- define "kvorum.labelValue" -}}
+{{- replace "+" "_" . | trunc 63 | trimAll "-_." | quote -}}
+{{- end -}}
+
+{{/* Not empty if the operator watches all namespaces. A literal empty list means all; null or a missing key never does. */}}
+{{- define "kvorum.watchesAll" -}}
+{{- if or .Values.watchAllNamespaces (and (kindIs "slice" .Values.watchNamespaces) (empty .Values.watchNamespaces)) -}}
+true
+{{- end -}}
+{{- end -}}
+
 {{- define "kvorum.labels" -}}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | include "kvorum.labelValue" }}
 {{ include "kvorum.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ include "kvorum.labelValue" .Chart.AppVersion }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
@@ -93,7 +105,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{- define "kvorum.allRules" -}}
 {{ include "kvorum.rules" . }}
-{{- if .Values.certManager.enabled }}
+{{- if (.Values.certManager).enabled }}
 - apiGroups: [cert-manager.io]
   resources: [certificates]
   verbs: [get, create, patch]

@@ -58,7 +58,7 @@ spec:
             {{- if $openShift }}
             - --assigned-user-ids=true
             {{- end }}
-            {{- if not .Values.watchAllNamespaces }}
+            {{- if not (include "kvorum.watchesAll" .) }}
             - --watch-namespaces={{ join "," .Values.watchNamespaces | required "name a namespace in watchNamespaces, or set watchAllNamespaces" }}
             {{- end }}
             {{- with .Values.extraArgs }}

@@ -1,5 +1,5 @@
 {{- /* With --reuse-values of an older chart the value is missing. */}}
-{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not .Values.watchAllNamespaces) }}
+{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not (include "kvorum.watchesAll" .)) }}
 {{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
 {{- if not (has .metadata.namespace $.Values.watchNamespaces) }}

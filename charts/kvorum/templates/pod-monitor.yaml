@@ -16,6 +16,8 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .Values.podMonitor.interval }}
+      # The label `namespace` of kvorum_cluster_* names the cluster's namespace, not the operator's.
+      honorLabels: true
 ---
 # The members of all clusters.
 apiVersion: monitoring.coreos.com/v1
@@ -30,7 +32,7 @@ metadata:
     {{- end }}
 spec:
   namespaceSelector:
-    {{- if not .Values.watchAllNamespaces }}
+    {{- if not (include "kvorum.watchesAll" .) }}
     matchNames:
       {{- toYaml .Values.watchNamespaces | nindent 6 }}
     {{- else }}
@@ -43,4 +45,11 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .Values.podMonitor.interval }}
+      # etcd's mixin selects jobs whose name contains "etcd", and takes each job for one cluster.
+      relabelings:
+        - action: replace
+          sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_pod_label_kvorum_io_cluster]
+          separator: /
+          targetLabel: job
+          replacement: etcd/$1
 {{- end }}

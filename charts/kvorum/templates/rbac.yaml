@@ -1,7 +1,7 @@
 {{- if .Values.rbac.create }}
 {{- $name := include "kvorum.fullname" . }}
 {{- $account := include "kvorum.serviceAccount" . }}
-{{- if not .Values.watchAllNamespaces }}
+{{- if not (include "kvorum.watchesAll" .) }}
 {{- range .Values.watchNamespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
