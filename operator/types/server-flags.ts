@@ -1,7 +1,7 @@
 import type { Schema } from "./schema.ts";
 
 /** Flags of the server that have a field in the spec, and that field. */
-export const FLAGS_WITH_A_FIELD = {
+const FLAGS_WITH_A_FIELD = {
   "heartbeat-interval": "spec.server.heartbeatInterval",
   "election-timeout": "spec.server.electionTimeout",
   "quota-backend-bytes": "spec.server.quotaBackendBytes",
@@ -11,7 +11,7 @@ export const FLAGS_WITH_A_FIELD = {
 } as const;
 
 /** Flags that only the operator may set: who a member is, where it listens and stores, how it joins, how safe it is. */
-export const OPERATOR_FLAGS = [
+const OPERATOR_FLAGS = [
   "name",
   "data-dir",
   "wal-dir",
@@ -32,10 +32,10 @@ export const OPERATOR_FLAGS = [
 ] as const;
 
 /** Beginnings of flags that only the operator may set: other ways to find members, and TLS. */
-export const OPERATOR_FLAG_PREFIXES = ["discovery", "peer-", "client-", "tls-", "force-new-cluster-"] as const;
+const OPERATOR_FLAG_PREFIXES = ["discovery", "peer-", "client-", "tls-", "force-new-cluster-"] as const;
 
 /** More flags of TLS, which a later version of this API turns on as a whole. */
-export const TLS_FLAGS = ["cert-file", "key-file", "trusted-ca-file", "auto-tls", "self-signed-cert-validity"] as const;
+const TLS_FLAGS = ["cert-file", "key-file", "trusted-ca-file", "auto-tls", "self-signed-cert-validity"] as const;
 
 const owned = [...OPERATOR_FLAGS, ...TLS_FLAGS].map((flag) => `'${flag}'`).join(", ");
 const prefixes = OPERATOR_FLAG_PREFIXES.map((prefix) => `!self.name.startsWith('${prefix}')`).join(" && ");
@@ -83,12 +83,3 @@ export const EXTRA_ARGS = {
     ],
   },
 } as const satisfies Schema;
-
-/** Whether a flag may stand in `spec.server.extraArgs`, as the rules above have it. */
-export function isFreeFlag(name: string): boolean {
-  return (
-    !(name in FLAGS_WITH_A_FIELD) &&
-    ![...OPERATOR_FLAGS, ...TLS_FLAGS].some((flag) => flag === name) &&
-    !OPERATOR_FLAG_PREFIXES.some((prefix) => name.startsWith(prefix))
-  );
-}

@@ -9,6 +9,7 @@ import { BareApiServer, type Answer } from "../support/bare-api-server.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { CHANGED, type ChangedRow } from "./crd-validation-changed.ts";
+import { checkExtraArgs } from "./crd-validation-flags.ts";
 import { INVALID, type InvalidRow } from "./crd-validation-invalid.ts";
 import { VALID } from "./crd-validation-valid.ts";
 import { cluster, restore, schedule, type Manifest } from "./crd-validation-manifests.ts";
@@ -32,6 +33,7 @@ await verdicts.conclude(async () => {
     for (const row of INVALID) refused(server, row);
     for (const [title, manifest] of VALID) taken(server, title, manifest);
     for (const row of CHANGED) changeRefused(server, row);
+    checkExtraArgs(server, verdicts);
     takenBack(server);
     keptName(server);
     defaulted(server);

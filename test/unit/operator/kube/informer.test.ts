@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Informer, type InformerOptions } from "../../../../operator/kube/informer.ts";
 import { podKind } from "../../../../operator/kube/kinds.ts";
-import { byOwner } from "../../../../operator/kube/by-owner.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 
 type Pod = NonNullable<(typeof podKind)["objects"]>;
@@ -24,7 +23,10 @@ function follow(options: Partial<InformerOptions<Pod>> = {}) {
     client: harness.client(),
     kind: podKind,
     namespaces: undefined,
-    indexes: { owner: byOwner("apps/v1", "StatefulSet") },
+    indexes: {
+      owner: ({ metadata }) =>
+        (metadata.ownerReferences ?? []).map(({ name }) => `${metadata.namespace ?? ""}/${name}`),
+    },
     resyncPeriodMs: 600_000,
     clock: harness.clock,
     random: () => 0.5,

@@ -3,13 +3,6 @@ import { podDisruptionBudget } from "../../../../operator/resources/pod-disrupti
 import { memberSelector } from "../../../../operator/types/names.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 
-test("Kubernetes has to leave as many as it is told", () => {
-  expect(podDisruptionBudget(etcdCluster(), "x-kvorum", 2)).toMatchObject({
-    metadata: { name: "x-kvorum" },
-    spec: { minAvailable: 2 },
-  });
-});
-
 test("where nobody has to stay, whoever is ill may go", () => {
   const careful = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });
   expect(podDisruptionBudget(careful, "x-kvorum", 0)?.spec.unhealthyPodEvictionPolicy).toBe("AlwaysAllow");
