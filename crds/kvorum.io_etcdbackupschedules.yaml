@@ -106,7 +106,7 @@ spec:
                       message: "startingDeadlineSeconds must be 10 to 604800: write how many seconds late a backup may begin"
                 retention:
                   type: object
-                  description: Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. A cluster that was deleted and made again under the same name is counted apart, and the newest verified backup of each stays until a person deletes it.
+                  description: Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. The count starts again after a restore in place, a recovery or a re-creation of the cluster, and the newest verified backup from before stays until you delete it. status.retained names every backup that exists beyond the bounds.
                   properties:
                     keepLast:
                       type: integer
@@ -165,6 +165,32 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Name of the EtcdBackup.
+                retained:
+                  type: array
+                  description: The backups of this schedule that exist in addition to those that spec.retention keeps; at most 256.
+                  maxItems: 256
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    required:
+                      - name
+                      - reason
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 4096
+                        description: Name of the EtcdBackup.
+                      reason:
+                        type: string
+                        description: "Restoring: an EtcdRestore reads it. LastVerified: no newer backup of its data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failures are counted apart. Deleting: its snapshot is being deleted."
+                        enum:
+                          - Restoring
+                          - LastVerified
+                          - EarlierData
+                          - Failed
+                          - Deleting
                 conditions:
                   type: array
                   description: What holds at the moment, one entry a type, each with its reason and since when.

@@ -42,6 +42,33 @@ function beyondInLife(ordered: readonly EndedBackup[], retention: Retention, now
     .filter((backup) => backup !== treasure && !backup.isInUse);
 }
 
+/** A backup that stays although a user who counts the newest successful ones would not expect it. */
+export interface RetainedBackup {
+  readonly name: string;
+  readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed";
+}
+
+/** The backups that `beyondRetention` spares in addition to the successful ones within the bounds, newest first. */
+export function retainedBeyond(
+  backups: readonly EndedBackup[],
+  retention: Retention,
+  nowMs: number,
+): readonly RetainedBackup[] {
+  const going = new Set(beyondRetention(backups, retention, nowMs));
+  const staying = newestFirst(backups).filter((backup) => !going.has(backup));
+  const successes = staying.filter(succeeded);
+  const { keepLast = Infinity, maxAgeMs = Infinity } = retention;
+  const expected = new Set(successes.slice(0, keepLast).filter(({ endedMs }) => nowMs - endedMs < maxAgeMs));
+  const reasonFor = (backup: EndedBackup): RetainedBackup["reason"] => {
+    if (backup.isInUse) return "Restoring";
+    if (!succeeded(backup)) return "Failed";
+    return backup.life === successes[0]?.life ? "LastVerified" : "EarlierData";
+  };
+  return staying
+    .filter((backup) => !expected.has(backup))
+    .map((each) => ({ name: each.name, reason: reasonFor(each) }));
+}
+
 /** When the next backup grows too old, from now on; undefined if none ever does. */
 export function nextExpiryMs(
   backups: readonly EndedBackup[],

@@ -1,8 +1,13 @@
 import { findCondition, setCondition, timestamp, type ConditionUpdate } from "../types/condition.ts";
-import type { BackupScheduleConditionType, EtcdBackupScheduleStatus } from "../types/etcd-backup-schedule.ts";
+import {
+  RETAINED_MAX,
+  type BackupScheduleConditionType,
+  type EtcdBackupScheduleStatus,
+} from "../types/etcd-backup-schedule.ts";
 import type { ScheduleDecision } from "../plan/backup-schedule.ts";
 import { clipped } from "./backup-message.ts";
-import type { ObservedSchedule } from "./observed-schedule.ts";
+import { retentionOf, type ObservedSchedule } from "./observed-schedule.ts";
+import { retainedBeyond } from "./retention.ts";
 
 type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 
@@ -23,6 +28,7 @@ export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDec
   );
   const skipped = (status?.skippedRuns ?? 0) + decision.skips.reduce((sum, { count }) => sum + count, 0);
   const ready = { type: "Ready" as const, ...readiness(observed, ended) };
+  const retained = retainedOf(observed);
   return {
     observedGeneration: generation,
     ...(last !== undefined && { lastScheduleTime: last }),
@@ -30,8 +36,23 @@ export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDec
     ...(times?.kind === "Times" && { nextScheduleTime: timestamp(times.nextMs) }),
     skippedRuns: skipped,
     active: active.slice(0, ACTIVE_MAX).map((name) => ({ name })),
+    ...(retained.length > 0 && { retained }),
     conditions: setCondition(status?.conditions, ready, generation, nowMs),
   };
+}
+
+function retainedOf({
+  schedule,
+  ended,
+  backups,
+  nowMs,
+}: ObservedSchedule): NonNullable<EtcdBackupScheduleStatus["retained"]> {
+  const retention = retentionOf(schedule);
+  if (!retention) return [];
+  const deleting = backups
+    .filter(({ metadata }) => metadata.deletionTimestamp !== undefined)
+    .map(({ metadata }) => ({ name: metadata.name, reason: "Deleting" as const }));
+  return [...retainedBeyond(ended, retention, nowMs), ...deleting].slice(0, RETAINED_MAX);
 }
 
 function readiness({ times, obstacle, backups }: ObservedSchedule, ended: ObservedSchedule["ended"]): Ready {

@@ -12,10 +12,13 @@ import { counter, text, time } from "./status-fields.ts";
 /** Longest name of a schedule: its backups add `-` and fourteen digits of the time. */
 export const SCHEDULE_NAME_MAX = 41;
 
+/** Most entries of `status.retained`. */
+export const RETAINED_MAX = 256;
+
 const RETENTION = {
   type: "object",
   description:
-    "Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. A cluster that was deleted and made again under the same name is counted apart, and the newest verified backup of each stays until a person deletes it.",
+    "Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. The count starts again after a restore in place, a recovery or a re-creation of the cluster, and the newest verified backup from before stays until you delete it. status.retained names every backup that exists beyond the bounds.",
   properties: {
     keepLast: {
       type: "integer",
@@ -128,6 +131,26 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
         type: "object",
         required: ["name"],
         properties: { name: text("Name of the EtcdBackup.") },
+      },
+    },
+    retained: {
+      type: "array",
+      description: `The backups of this schedule that exist in addition to those that spec.retention keeps; at most ${String(RETAINED_MAX)}.`,
+      maxItems: RETAINED_MAX,
+      "x-kubernetes-list-type": "map",
+      "x-kubernetes-list-map-keys": ["name"],
+      items: {
+        type: "object",
+        required: ["name", "reason"],
+        properties: {
+          name: text("Name of the EtcdBackup."),
+          reason: {
+            type: "string",
+            description:
+              "Restoring: an EtcdRestore reads it. LastVerified: no newer backup of its data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failures are counted apart. Deleting: its snapshot is being deleted.",
+            enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting"],
+          },
+        },
       },
     },
     conditions: CONDITIONS,

@@ -272,6 +272,10 @@ describe("the retention of a schedule", () => {
     await schedule({ retention: { keepLast: 2 } });
     await drive();
     expect(made()).toEqual(["b1", "b2", "before-30", "before-40"]);
+    expect(status()["retained"]).toEqual([
+      { name: "before-30", reason: "EarlierData" },
+      { name: "before-40", reason: "EarlierData" },
+    ]);
   });
 
   test("keeps the newest verified one for ever, and one that is being restored until that is over", async () => {
@@ -284,6 +288,10 @@ describe("the retention of a schedule", () => {
     await schedule({ retention: { maxAge: "10h" } });
     await drive();
     expect(made()).toEqual(["b30", "b50"]);
+    expect(status()["retained"]).toEqual([
+      { name: "b30", reason: "LastVerified" },
+      { name: "b50", reason: "Restoring" },
+    ]);
     it.setStatus("restores", "r", { phase: "Completed" });
     await it.caughtUp();
     await drive();
@@ -297,6 +305,7 @@ describe("the retention of a schedule", () => {
     await schedule({ retention: { keepLast: 1 } });
     await drive();
     expect(made()).toEqual(["b1", "b2"]);
+    expect(status()["retained"]).toEqual([{ name: "b1", reason: "Deleting" }]);
   });
 
   test("is looked at again when the next one grows too old", async () => {

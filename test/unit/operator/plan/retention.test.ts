@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import {
   beyondRetention,
   nextExpiryMs,
+  retainedBeyond,
   type EndedBackup,
   type Retention,
 } from "../../../../operator/plan/retention.ts";
@@ -76,6 +77,22 @@ describe("what is beyond a schedule's retention", () => {
     { keepLast: fc.integer({ min: 1, max: 10 }), maxAgeMs: fc.integer({ min: 60_000, max: NOW }) },
     { requiredKeys: [] },
   );
+
+  test("whatever there is: keepLast successful backups stay at most, plus those that the status names", () => {
+    fc.assert(
+      fc.property(anyBackups, anyRetention, (list, retention) => {
+        const all = list.map((backup, at) => ({ ...backup, name: `b${String(at)}` }));
+        const gone = beyondRetention(all, retention, NOW).map(({ name }) => name);
+        const named = retainedBeyond(all, retention, NOW).map(({ name }) => name);
+        const others = all.filter(({ name }) => !gone.includes(name) && !named.includes(name));
+        expect(others.length).toBeLessThanOrEqual(retention.keepLast ?? Infinity);
+        expect(others.filter((each) => !good(each) || NOW - each.endedMs >= (retention.maxAgeMs ?? Infinity))).toEqual(
+          [],
+        );
+        expect(named.filter((name) => gone.includes(name))).toEqual([]);
+      }),
+    );
+  });
 
   test("whatever there is: what could be restored best stays, the rest fits, and nothing more goes the next time", () => {
     fc.assert(
