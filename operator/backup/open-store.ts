@@ -2,13 +2,15 @@ import { JobError } from "./job-error.ts";
 import type { JobWorld } from "./job-world.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { mountedAuthority } from "./mounted-authority.ts";
+import { mountedProxy, type ProxyFlags } from "./mounted-proxy.ts";
 import { PrefixedStore } from "./prefixed-store.ts";
 import { mountedCredentials } from "./s3-credentials.ts";
 import type { S3Options } from "./s3-store.ts";
+import type { StoreNetwork } from "./store-agents.ts";
 import { VolumeStore } from "./volume-store.ts";
 
 /** How a command is told about its store. */
-export interface StoreFlags {
+export interface StoreFlags extends ProxyFlags {
   /** `s3://bucket/prefix` or `file:///folder`. */
   readonly store: string;
   readonly s3Endpoint?: string | undefined;
@@ -35,6 +37,7 @@ export async function openStore(flags: StoreFlags, world: JobWorld): Promise<Obj
   }
   const { s3CaFile } = flags;
   const ca = s3CaFile === undefined ? undefined : await mountedAuthority(world, s3CaFile);
+  const network = { ca, proxy: await mountedProxy(world, flags) };
   // The SDK takes longer to load than a small backup to store.
   const { S3Store } = await import("./s3-store.ts");
   const store = new S3Store(
@@ -43,8 +46,8 @@ export async function openStore(flags: StoreFlags, world: JobWorld): Promise<Obj
       endpoint: flags.s3Endpoint,
       region: flags.s3Region,
       forcePathStyle: flags.s3ForcePathStyle ?? false,
-      credentials: await credentialsOf(flags, ca, world),
-      ca,
+      credentials: await credentialsOf(flags, network, world),
+      ...network,
     },
     world,
   );
@@ -55,13 +58,13 @@ export async function openStore(flags: StoreFlags, world: JobWorld): Promise<Obj
 /** Undefined if the SDK is to find them. */
 async function credentialsOf(
   { s3CredentialsFolder, s3StsEndpoint, s3TokenFile }: StoreFlags,
-  ca: string | undefined,
+  network: StoreNetwork,
   world: JobWorld,
 ): Promise<S3Options["credentials"]> {
   if (s3CredentialsFolder !== undefined) return mountedCredentials(world, s3CredentialsFolder);
   if (s3StsEndpoint === undefined || s3TokenFile === undefined) return undefined;
   const { tokenCredentials } = await import("./token-credentials.ts");
-  return tokenCredentials(world.disk, { stsEndpoint: s3StsEndpoint, tokenFile: s3TokenFile, ca });
+  return tokenCredentials(world.disk, { stsEndpoint: s3StsEndpoint, tokenFile: s3TokenFile, ...network });
 }
 
 /** Where an object is, for people and other tools: `s3://bucket/prefix/key` or `file:///folder/key`. */

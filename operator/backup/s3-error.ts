@@ -93,6 +93,7 @@ const BY_NAME: Readonly<Record<string, Reading>> = {
   EHOSTUNREACH: RETRY,
   ENETUNREACH: RETRY,
   EAI_AGAIN: RETRY,
+  ERR_PROXY_TUNNEL: { fault: "Unavailable", advice: "if it stays so, check spec.s3.proxy of the store and its login" },
   ENOTFOUND: { fault: "Unavailable", advice: "if it stays so, correct the store's endpoint" },
   DEPTH_ZERO_SELF_SIGNED_CERT: CERTIFICATE,
   SELF_SIGNED_CERT_IN_CHAIN: CERTIFICATE,

@@ -5,6 +5,7 @@ import { storeErrorOf } from "./s3-error.ts";
 import type { S3Credentials } from "./s3-credentials.ts";
 import { S3Upload } from "./s3-upload.ts";
 import type { tokenCredentials } from "./token-credentials.ts";
+import { storeAgents, type StoreNetwork } from "./store-agents.ts";
 import { withRetries, type RetryWorld } from "./store-retries.ts";
 
 /** A connection that does not come, or on which nothing moves, is given up and made anew. */
@@ -14,7 +15,7 @@ const IDLE_TIMEOUT_MS = 30_000;
 const DEFAULT_REGION = "us-east-1";
 
 /** Where a bucket is and who may use it. */
-export interface S3Options {
+export interface S3Options extends StoreNetwork {
   readonly bucket: string;
   /** Amazon's own for the region if undefined. */
   readonly endpoint: string | undefined;
@@ -23,8 +24,6 @@ export interface S3Options {
   readonly forcePathStyle: boolean;
   /** If undefined, what the SDK finds by itself: the role of the pod's ServiceAccount, or what a person's shell has. */
   readonly credentials: S3Credentials | ReturnType<typeof tokenCredentials> | undefined;
-  /** Certificates in PEM, one of which has signed the endpoint's; the well-known authorities if undefined. */
-  readonly ca?: string | undefined;
   /** Bytes of a part, at least 5 MiB, and how many parts are in memory at once. Both together bound the memory. */
   readonly partBytes?: number;
   readonly partsInFlight?: number;
@@ -38,7 +37,7 @@ export class S3Store implements ObjectStore {
   readonly #world: RetryWorld;
 
   constructor(options: S3Options, world: RetryWorld) {
-    const { bucket, endpoint, region, forcePathStyle, credentials, ca } = options;
+    const { bucket, endpoint, region, forcePathStyle, credentials } = options;
     this.description = `bucket ${bucket}${endpoint === undefined ? "" : ` at ${endpoint}`}`;
     if (endpoint !== undefined && !/^https?:\/\/[^/]+\/?$/.test(endpoint)) {
       throw new StoreError(
@@ -61,7 +60,7 @@ export class S3Store implements ObjectStore {
       requestHandler: {
         connectionTimeout: CONNECT_TIMEOUT_MS,
         socketTimeout: IDLE_TIMEOUT_MS,
-        ...(ca !== undefined && { httpsAgent: { ca } }),
+        ...storeAgents(options),
       },
     });
   }

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -54,8 +55,9 @@ export class S3Upload {
   async #putWhole(): Promise<void> {
     const { client, source, key } = this.#options;
     const body = await source.read(0, source.size, new Uint8Array(source.size));
+    const command = { ...this.#place, ...payload(body) };
     await this.#onlyIfAbsent(`writing ${key}`, (condition) =>
-      client.send(new PutObjectCommand({ ...this.#place, Body: body, ContentLength: body.length, ...condition })),
+      client.send(new PutObjectCommand({ ...command, ...condition })),
     );
   }
 
@@ -109,9 +111,9 @@ export class S3Upload {
     const { client, source, world } = this.#options;
     const position = part * this.#partBytes;
     const length = Math.min(this.#partBytes, source.size - position);
-    const Body = await source.read(position, length, buffer);
+    const body = await source.read(position, length, buffer);
     const doing = `sending part ${String(part + 1)} of ${String(this.#parts)}`;
-    const command = { ...this.#place, UploadId, PartNumber: part + 1, Body, ContentLength: length };
+    const command = { ...this.#place, UploadId, PartNumber: part + 1, ...payload(body) };
     const { ETag } = await this.#request(doing, () => client.send(new UploadPartCommand(command)));
     world.log(`${doing}: done, ${String(length)} bytes`);
     return ETag;
@@ -169,6 +171,11 @@ export class S3Upload {
       }
     });
   }
+}
+
+/** A bucket with Object Lock refuses an upload without a checksum, and Content-MD5 is the one that every server knows. */
+function payload(Body: Uint8Array): { Body: Uint8Array; ContentLength: number; ContentMD5: string } {
+  return { Body, ContentLength: Body.length, ContentMD5: hash("md5", Body, "base64") };
 }
 
 /** The size asked for, unless that would be too small for S3 or make too many parts. */

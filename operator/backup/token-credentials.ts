@@ -2,18 +2,17 @@ import { fromWebToken } from "@aws-sdk/credential-provider-web-identity";
 import type { Disk } from "../../server/ports/disk.ts";
 import { JobError } from "./job-error.ts";
 import { mountedText } from "./mounted-text.ts";
+import { storeAgents, type StoreNetwork } from "./store-agents.ts";
 
 /** It answers out of its memory: one that says nothing for so long is not well. */
 const SILENCE_MS = 10_000;
 
 /** Who gives keys for a token. */
-export interface TokenExchange {
+export interface TokenExchange extends StoreNetwork {
   /** URL of a server that knows AssumeRoleWithWebIdentity, such as MinIO's. */
   readonly stsEndpoint: string;
   /** Kubelet renews what is in it. */
   readonly tokenFile: string;
-  /** Certificates in PEM, one of which has signed the server's; the well-known authorities if undefined. */
-  readonly ca?: string | undefined;
   readonly silenceMs?: number;
 }
 
@@ -24,7 +23,8 @@ type Credentials = ReturnType<typeof fromWebToken>;
  * Each request is made once: whoever makes a request to the store again asks for keys again, and says so in the log.
  */
 export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentials {
-  const { stsEndpoint, tokenFile, ca, silenceMs = SILENCE_MS } = exchange;
+  const { stsEndpoint, tokenFile, silenceMs = SILENCE_MS } = exchange;
+  const agents = storeAgents(exchange);
   return async (properties) => {
     const webIdentityToken = await mountedText(disk, tokenFile);
     if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `there is no token at ${tokenFile}`);
@@ -33,7 +33,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
     const requestHandler = {
       connectionTimeout: silenceMs,
       socketTimeout: silenceMs,
-      ...(ca !== undefined && { httpsAgent: { ca } }),
+      ...agents,
     };
     const clientConfig = { endpoint: stsEndpoint, maxAttempts: 1, requestHandler };
     const ask = fromWebToken({ ...nobody, webIdentityToken, clientConfig, clientPlugins: [exactPath] });

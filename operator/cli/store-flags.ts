@@ -23,6 +23,9 @@ export function addPlaceFlags(command: Command): Command {
     .option("--s3-credentials-folder <folder>", "where the files accessKeyId and secretAccessKey are")
     .option("--s3-sts-endpoint <url>", "server that gives keys for a token")
     .option("--s3-token-file <file>", "where that token is")
+    .option("--s3-proxy <url>", "HTTP proxy for the S3 and STS servers")
+    .option("--s3-no-proxy <hosts>", "hosts to reach without the proxy, with commas between")
+    .option("--s3-proxy-credentials-folder <folder>", "where the proxy's files username and password are")
     .option("--encryption-key-file <file>", "keys as age-keygen writes them: the first one encrypts, all decrypt")
     .option(
       "--result-file <file>",

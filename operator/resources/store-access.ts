@@ -1,4 +1,10 @@
-import { AUTHORITY_KEY, CREDENTIAL_KEYS, ENCRYPTION_KEY, STS_AUDIENCE } from "../types/etcd-backup-store.ts";
+import {
+  AUTHORITY_KEY,
+  CREDENTIAL_KEYS,
+  ENCRYPTION_KEY,
+  PROXY_KEYS,
+  STS_AUDIENCE,
+} from "../types/etcd-backup-store.ts";
 import type { EtcdBackupStore, EtcdBackupStoreSpec } from "../types/etcd-backup-store.ts";
 import type { Volume, VolumeMount } from "./kubernetes-objects.ts";
 import { storeFiles, storeFolder, type StoreFiles, type StoreMount } from "./store-files.ts";
@@ -55,6 +61,8 @@ function bucketAccess(s3: Bucket): StoreAccess {
     `--s3-region=${s3.region}`,
     ...(s3.endpoint === undefined ? [] : [`--s3-endpoint=${s3.endpoint}`]),
     ...(s3.forcePathStyle ? ["--s3-force-path-style"] : []),
+    ...(s3.proxy ? [`--s3-proxy=${s3.proxy.url}`] : []),
+    ...(s3.proxy?.noProxy ? [`--s3-no-proxy=${s3.proxy.noProxy.join(",")}`] : []),
   ];
   return withMounts(
     {
@@ -63,7 +71,7 @@ function bucketAccess(s3: Bucket): StoreAccess {
       volumeMounts: [],
       ...(s3.serviceAccountName && { serviceAccountName: s3.serviceAccountName }),
     },
-    [authorityMount(s3), keysMount(s3), tokenMount(s3)],
+    [authorityMount(s3), keysMount(s3), tokenMount(s3), proxyLoginMount(s3)],
   );
 }
 
@@ -90,6 +98,14 @@ function keysMount({ credentialsSecretRef: ref }: Bucket): StoreMount | undefine
   const name = "s3-credentials";
   const files: StoreFiles = { name, kind: "Secret", objectName: ref.name, keys: Object.values(CREDENTIAL_KEYS) };
   return storeFiles(files, [`--s3-credentials-folder=${storeFolder(name)}`]);
+}
+
+function proxyLoginMount({ proxy }: Bucket): StoreMount | undefined {
+  const ref = proxy?.credentialsSecretRef;
+  if (!ref) return undefined;
+  const name = "s3-proxy";
+  const files: StoreFiles = { name, kind: "Secret", objectName: ref.name, keys: Object.values(PROXY_KEYS) };
+  return storeFiles(files, [`--s3-proxy-credentials-folder=${storeFolder(name)}`]);
 }
 
 /** A cloud's webhook mounts a token by itself, other servers need one of ours. The API server's own stays away from both. */

@@ -19,6 +19,34 @@ const AUTHORITY = {
   },
 } as const satisfies Schema;
 
+const PROXY = {
+  type: "object",
+  description: "The HTTP proxy through which the Jobs reach the S3 and STS servers. They reach the members directly.",
+  required: ["url"],
+  properties: {
+    url: {
+      type: "string",
+      description: "URL of the proxy, as HTTPS_PROXY would hold it.",
+      maxLength: 253,
+      "x-kubernetes-validations": [
+        {
+          rule: "isURL(self) && self.matches('^https?://[^/@?#]+/?$')",
+          message:
+            "url must be the URL of a proxy, such as http://proxy.example.com:3128; a login goes into credentialsSecretRef",
+        },
+      ],
+    },
+    noProxy: {
+      type: "array",
+      description: "Hosts to reach directly, such as sts.example.com, or .example.com for a whole domain.",
+      maxItems: 32,
+      "x-kubernetes-list-type": "set",
+      items: { type: "string", minLength: 1, maxLength: 253 },
+    },
+    credentialsSecretRef: referenceTo("The Secret with the keys username and password, if the proxy needs a login."),
+  },
+} as const satisfies Schema;
+
 const S3 = {
   type: "object",
   description: "A bucket of an S3-compatible server.",
@@ -84,6 +112,7 @@ const S3 = {
       default: false,
     },
     caCertificateRef: AUTHORITY,
+    proxy: PROXY,
     credentialsSecretRef: referenceTo(
       "The Secret with the keys accessKeyId and secretAccessKey; not needed with serviceAccountName.",
     ),
@@ -214,6 +243,9 @@ export const ETCD_BACKUP_STORE_SPEC = {
 
 /** Keys of the Secret that `credentialsSecretRef` names. */
 export const CREDENTIAL_KEYS = { accessKeyId: "accessKeyId", secretAccessKey: "secretAccessKey" } as const;
+
+/** Keys of the Secret that `proxy.credentialsSecretRef` names, as in a Secret of type kubernetes.io/basic-auth. */
+export const PROXY_KEYS = { username: "username", password: "password" } as const;
 
 /** Whom the token for `stsEndpoint` is for: nobody else takes it, the API server least of all. */
 export const STS_AUDIENCE = "sts.min.io";

@@ -288,6 +288,7 @@ const STORES: readonly InvalidRow[] = [
     }),
     "a store is one place: write either s3 or persistentVolumeClaim",
   ),
+  row("a proxy whose URL holds a password", bucket({ proxy: { url: "http://a:b@proxy:3128" } }), "a login goes into"),
   row("a bucket in upper case", bucket({ bucket: "Backups" }), BUCKET),
   row("a bucket of two letters", bucket({ bucket: "ab" }), BUCKET),
   row("a bucket with its prefix", bucket({ bucket: "backups/etcd" }), BUCKET),

@@ -181,6 +181,13 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
       "s-jobs",
     ),
   ],
+  [
+    "a bucket behind a proxy",
+    bucket(
+      { proxy: { url: "http://proxy:3128", noProxy: [".svc"], credentialsSecretRef: { name: "login" } } },
+      "s-proxy",
+    ),
+  ],
   ["a restore of a backup", restore()],
   [
     "a restore of a snapshot into a larger cluster",

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -63,6 +64,9 @@ export async function fakeS3(
     void bodyOf(request).then((body) => {
       if (operation === "UploadPart") state.now--;
       if (verdict !== undefined && verdict !== "cutAfter") return refuse(response, ...verdict);
+      // As a bucket with Object Lock does.
+      if (request.method === "PUT" && request.headers["content-md5"] !== hash("md5", body, "base64"))
+        return refuse(response, 400, "InvalidRequest");
       const answer = perform(seen, url.searchParams, request, body);
       if (verdict === "cutAfter") request.socket.destroy();
       else if ("code" in answer) refuse(response, answer.status, answer.code);

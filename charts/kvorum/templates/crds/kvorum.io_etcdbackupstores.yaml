@@ -103,6 +103,42 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                    proxy:
+                      type: object
+                      description: The HTTP proxy through which the Jobs reach the S3 and STS servers. They reach the members directly.
+                      required:
+                        - url
+                      properties:
+                        url:
+                          type: string
+                          description: URL of the proxy, as HTTPS_PROXY would hold it.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: isURL(self) && self.matches('^https?://[^/@?#]+/?$')
+                              message: url must be the URL of a proxy, such as http://proxy.example.com:3128; a login goes into credentialsSecretRef
+                        noProxy:
+                          type: array
+                          description: Hosts to reach directly, such as sts.example.com, or .example.com for a whole domain.
+                          maxItems: 32
+                          x-kubernetes-list-type: set
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                        credentialsSecretRef:
+                          type: object
+                          required:
+                            - name
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object, in the same namespace.
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                          description: The Secret with the keys username and password, if the proxy needs a login.
                     credentialsSecretRef:
                       type: object
                       required:

@@ -38,3 +38,18 @@ test("the key of the encryption is with the Jobs that read or write a snapshot, 
     expect(container?.volumeMounts).toContainEqual(mount);
   }
 });
+
+test("every Job is told the store's proxy, and has its login as files", () => {
+  const proxy = { url: "http://proxy:3128", noProxy: ["a", ".b"], credentialsSecretRef: { name: "login" } };
+  for (const { spec } of Object.values(everyJob({ s3: { bucket: "b", serviceAccountName: "backups", proxy } }))) {
+    expect(speaker(spec.template.spec)?.command.filter((word) => word.includes("proxy"))).toEqual([
+      "--s3-proxy=http://proxy:3128",
+      "--s3-no-proxy=a,.b",
+      "--s3-proxy-credentials-folder=/etc/kvorum/s3-proxy",
+    ]);
+    expect(spec.template.spec.volumes).toContainEqual({
+      name: "s3-proxy",
+      secret: expect.objectContaining({ secretName: "login" }) as object,
+    });
+  }
+});

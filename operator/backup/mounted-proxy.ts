@@ -1,0 +1,38 @@
+import { join } from "node:path";
+import { PROXY_KEYS } from "../types/etcd-backup-store.ts";
+import { awaitMounted } from "./await-mounted.ts";
+import { JobError } from "./job-error.ts";
+import type { JobWorld } from "./job-world.ts";
+import { mountedText } from "./mounted-text.ts";
+import type { StoreProxy } from "./store-agents.ts";
+
+/** How a command is told about its proxy. */
+export interface ProxyFlags {
+  readonly s3Proxy?: string | undefined;
+  readonly s3NoProxy?: string | undefined;
+  readonly s3ProxyCredentialsFolder?: string | undefined;
+}
+
+/** The store's proxy, with the login from the folder where kubelet has mounted its Secret; undefined if it has none. */
+export async function mountedProxy(world: JobWorld, flags: ProxyFlags): Promise<StoreProxy | undefined> {
+  const { s3Proxy, s3NoProxy: noProxy = "", s3ProxyCredentialsFolder: folder } = flags;
+  if (s3Proxy === undefined) return undefined;
+  const url = URL.parse(s3Proxy);
+  if (url?.protocol !== "http:" && url?.protocol !== "https:")
+    throw new JobError("InvalidArguments", "--s3-proxy is not a URL: write it as http://host:port");
+  if (folder === undefined) return { url: url.href, noProxy };
+  const login = await awaitMounted(world, folder, async () => {
+    const username = await mountedText(world.disk, join(folder, PROXY_KEYS.username));
+    const password = await mountedText(world.disk, join(folder, PROXY_KEYS.password));
+    return username === undefined || password === undefined ? undefined : { username, password };
+  });
+  if (!login) {
+    throw new JobError(
+      "ReferenceNotFound",
+      "the proxy's login is missing: create the Secret that spec.s3.proxy.credentialsSecretRef of the store names, with the keys username and password",
+    );
+  }
+  url.username = encodeURIComponent(login.username);
+  url.password = encodeURIComponent(login.password);
+  return { url: url.href, noProxy };
+}
