@@ -20,3 +20,9 @@ spec:
     # caCertificateRef: { name: s3-authority }
     credentialsSecretRef:
       name: s3-credentials
+    # proxy: { url: "http://proxy.example.com:3128" }
+  # Where a ResourceQuota requires limits:
+  # jobs:
+  #   resources:
+  #     requests: { cpu: 100m, memory: 256Mi }
+  #     limits: { cpu: "1", memory: 1Gi, ephemeral-storage: 8Gi }

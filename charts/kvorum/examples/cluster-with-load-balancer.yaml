@@ -7,6 +7,8 @@ spec:
   replicas: 3
   storage:
     size: 1Gi
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
   tls:
     mode: Required
     names: [etcd.example.com]

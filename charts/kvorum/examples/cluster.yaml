@@ -8,3 +8,5 @@ spec:
   replicas: 3
   storage:
     size: 1Gi
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
