@@ -1,5 +1,16 @@
 import { tuneCollector } from "../host/tune-collector.ts";
-import { kvorumMain } from "./kvorum.ts";
 
-tuneCollector();
-void kvorumMain(process.argv.slice(2));
+void main();
+
+/** The executable `kvorum`. `kvorum etcd` and `kvorum etcdutl` run those executables' own entry points, with the remaining arguments. */
+async function main(): Promise<void> {
+  const command = process.argv[2];
+  if (command === "etcd" || command === "etcdutl") {
+    process.argv.splice(2, 1);
+    await (command === "etcd" ? import("./etcd-main.ts") : import("./etcdutl-main.ts"));
+  } else {
+    const { kvorumMain } = await import("./kvorum.ts");
+    tuneCollector();
+    await kvorumMain(process.argv.slice(2));
+  }
+}

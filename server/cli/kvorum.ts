@@ -3,21 +3,44 @@ import { KVORUM_VERSION } from "../base/versions.ts";
 import { nodeDisk } from "../host/node-disk.ts";
 import { dataFolder } from "../volume/data-folder.ts";
 import { walExists } from "../wal/wal.ts";
+import { addClientCommands } from "./client/client-commands.ts";
+import { withSwitchValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
 import { onlyArgument, runTool, subcommand, toolCommand } from "./command-line.ts";
+import { startDemo } from "./demo-command.ts";
+import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
 import { dumpLog, type DumpFormat } from "./dump-log.ts";
 
-/** The `kvorum` command: what etcd's tools have no word for. */
+/** The subcommands of `kvorum`, apart from `etcd` and `etcdutl`, which `kvorum-main.ts` starts. */
 export async function kvorumMain(args: readonly string[]): Promise<void> {
   const program = toolCommand("kvorum")
     .description(
-      "Runs a member under the operator, and looks into a member's data. For snapshots see etcdutl, for a running cluster etcdctl.",
+      "Kvorum is an etcd-compatible key-value store. Its Kubernetes operator is the command kvorum-operator.",
     )
     .version(`kvorum ${KVORUM_VERSION}`, "--version", "print the version");
+  addDevCommand(program);
+  subcommand(program, "demo")
+    .description("create, scale, back up and restore a cluster on a throwaway Kubernetes")
+    .helpOption(false)
+    .allowUnknownOption()
+    .action((_flags: unknown, command: Command) => startDemo(command.args));
+  addClientCommands(program);
+  addPassedOnCommand(program, "etcd", "run a member, with etcd's flags");
+  addPassedOnCommand(program, "etcdutl", "work on snapshots and data dirs, with etcdutl's commands");
   addMemberCommand(program);
   addDumpLogCommand(program);
-  await runTool(program, args);
+  await runTool(program, withSwitchValues(args));
+}
+
+/** Lists a command in the help. Its action runs only if a flag stands before the command. */
+function addPassedOnCommand(program: Command, name: string, description: string): void {
+  subcommand(program, name)
+    .description(description)
+    .allowUnknownOption()
+    .action(() => {
+      throw new CommandError(`"${name}" must be the first argument`, ExitCode.badArguments);
+    });
 }
 
 function addDumpLogCommand(program: Command): void {

@@ -1,0 +1,90 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline/promises";
+import { Writable } from "node:stream";
+import type { ClientTls } from "../../client/client-tls.ts";
+import type { ClientOptions } from "../../client/client.ts";
+import type { UserLogin } from "../../client/login.ts";
+import { CommandError, ExitCode } from "../command-error.ts";
+import type { ConnectionFlags } from "./connection-flags.ts";
+
+/** The client's options for the flags. Reads the TLS files, and prompts for a missing password. */
+export async function clientOptions(flags: ConnectionFlags): Promise<ClientOptions> {
+  const endpoints = endpointsOf(flags.endpoints);
+  const tls = tlsOf(flags);
+  const user = await userOf(flags);
+  return { endpoints, ...(tls && { tls }), ...(user && { user }) };
+}
+
+function endpointsOf(list: string): readonly string[] {
+  const endpoints = list.split(",").map((endpoint) => endpoint.trim());
+  const bad = endpoints.find((endpoint) => !/^(unixs?:.+|(https?:\/\/)?[^\s/]+:\d+\/?)$/.test(endpoint));
+  if (bad !== undefined) throw badFlag(`--endpoints: "${bad}" is not HOST:PORT, http://HOST:PORT or https://HOST:PORT`);
+  return endpoints;
+}
+
+function tlsOf({
+  cacert,
+  cert,
+  key,
+  insecureSkipTlsVerify,
+  insecureTransport,
+}: ConnectionFlags): ClientTls | undefined {
+  if (!cert !== !key) throw badFlag("a client certificate needs both --cert and --key");
+  const isVerified = !isTrue("insecure-skip-tls-verify", insecureSkipTlsVerify || "false");
+  if (!cacert && !cert && isVerified && isTrue("insecure-transport", insecureTransport || "true")) return undefined;
+  const ca = cacert ? readPem("cacert", cacert, (pem) => new X509Certificate(pem)).pem : undefined;
+  if (!cert || !key) return { isVerified, ...(ca && { ca }) };
+  const certificate = readPem("cert", cert, (pem) => new X509Certificate(pem));
+  const privateKey = readPem("key", key, createPrivateKey);
+  if (!certificate.parsed.checkPrivateKey(privateKey.parsed)) throw badFlag(`${key} is not the key of ${cert}`);
+  return { isVerified, ...(ca && { ca }), cert: certificate.pem, key: privateKey.pem };
+}
+
+function readPem<T>(flag: string, path: string, parse: (pem: string) => T): { pem: Buffer; parsed: T } {
+  let pem: Buffer;
+  try {
+    pem = readFileSync(path);
+  } catch (error) {
+    throw badFlag(`--${flag}: ${(error as Error).message}`);
+  }
+  try {
+    return { pem, parsed: parse(pem.toString()) };
+  } catch {
+    throw badFlag(
+      `--${flag}: ${path} holds no ${flag === "key" ? "unencrypted private key" : "certificate"} in PEM format`,
+    );
+  }
+}
+
+function isTrue(flag: string, text: string): boolean {
+  if (!/^(true|false|[tf10])$/i.test(text)) throw badFlag(`--${flag} takes true or false, not "${text}"`);
+  return /^[t1]/i.test(text);
+}
+
+async function userOf({ user, password }: ConnectionFlags): Promise<UserLogin | undefined> {
+  if (!user) return undefined;
+  if (password) return { name: user, password };
+  const colon = user.indexOf(":");
+  if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+  return { name: user, password: await promptForPassword() };
+}
+
+async function promptForPassword(): Promise<string> {
+  if (!process.stdin.isTTY) throw badFlag("--user needs a password: use --user NAME:PASSWORD or --password");
+  const noEcho = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: process.stdin, output: noEcho, terminal: true });
+  process.stderr.write("Password: ");
+  try {
+    return await terminal.question("");
+  } catch (error) {
+    throw new CommandError("no password was given", ExitCode.error, { cause: error });
+  } finally {
+    terminal.close();
+    process.stderr.write("\n");
+  }
+}
+
+function badFlag(message: string): CommandError {
+  return new CommandError(message, ExitCode.badArguments);
+}

@@ -1,0 +1,48 @@
+import type { ClientOptions } from "../../client/client.ts";
+import type { StatusResponse } from "../../proto/gen/rpc_pb.js";
+import { CommandError } from "../command-error.ts";
+import { withClient } from "./with-client.ts";
+
+const HEADINGS = ["ENDPOINT", "ID", "ROLE", "VERSION", "DB SIZE", "REVISION", "TERM", "ERRORS"];
+
+/** `kvorum status`: a row for each endpoint that responds. It fails if one does not. */
+export async function printStatus(options: ClientOptions): Promise<void> {
+  const results = await Promise.allSettled(
+    options.endpoints.map((endpoint) =>
+      withClient({ ...options, endpoints: [endpoint] }, async (client) =>
+        rowOf(endpoint, await client.maintenance.status({})),
+      ),
+    ),
+  );
+  const rows = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  if (rows.length > 0) process.stdout.write(table([HEADINGS, ...rows]));
+  const failures = results.flatMap((result) => (result.status === "rejected" ? [result.reason as Error] : []));
+  const bug = failures.find((error) => !(error instanceof CommandError));
+  if (bug !== undefined) throw bug;
+  if (failures.length > 0) throw new CommandError(failures.map(({ message }) => message).join("\n"));
+}
+
+function rowOf(
+  endpoint: string,
+  { header, leader, isLearner, version, dbSize, raftTerm, errors }: StatusResponse,
+): string[] {
+  const id = header?.memberId ?? 0n;
+  const role = isLearner ? "learner" : leader === id ? "leader" : "follower";
+  const size = `${(Number(dbSize) / 1e6).toFixed(1)} MB`;
+  return [
+    endpoint,
+    id.toString(16),
+    role,
+    version,
+    size,
+    String(header?.revision),
+    String(raftTerm),
+    errors.join("; "),
+  ];
+}
+
+function table(rows: readonly (readonly string[])[]): string {
+  const widths = HEADINGS.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
+  return lines.map((line) => `${line.trimEnd()}\n`).join("");
+}

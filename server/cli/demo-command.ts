@@ -1,0 +1,15 @@
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { CommandError } from "./command-error.ts";
+import { isUnbuilt, typedCommand } from "./own-command.ts";
+
+/** `kvorum demo`: replaces this process with the demo, which is a program of its own (tools/demo.ts). */
+export function startDemo(args: readonly string[]): void {
+  const demo = fileURLToPath(new URL(isUnbuilt ? "../../tools/demo.ts" : "../tools/demo.js", import.meta.url));
+  if (!existsSync(demo))
+    throw new CommandError("the image has no demo: run it from the npm package or from a checkout");
+  process.execve?.(process.execPath, [process.execPath, demo, ...args], {
+    ...process.env,
+    KVORUM_COMMAND: typedCommand(),
+  });
+}

@@ -1,0 +1,117 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { KeySpace } from "../../client/key-space.ts";
+import { withClient } from "../client/with-client.ts";
+import { CommandError } from "../command-error.ts";
+import { typedCommand } from "../own-command.ts";
+import { DevMember, type MemberAddress } from "./dev-member.ts";
+
+const PORT_STEP = 10;
+
+/** What `kvorum dev` was asked for. */
+export interface DevOptions {
+  readonly count: number;
+  readonly firstPort: number;
+  readonly isCheck: boolean;
+}
+
+/** Runs the members until a signal comes or all have exited, then removes their data. */
+export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): Promise<void> {
+  const ports = Array.from({ length: count }, (_, at) => firstPort + PORT_STEP * at);
+  for (const port of ports.flatMap((client) => [client, client + 1])) await requireFree(port);
+  const addresses = ports.map((port, at): MemberAddress => ({
+    name: `m${String(at + 1)}`,
+    client: url(port),
+    peer: url(port + 1),
+  }));
+  // The handlers stay: npm forwards Ctrl-C, so a second signal can arrive during the clean-up.
+  const signalled = new Promise<void>((resolve) => {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => resolve());
+  });
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-cluster-"));
+  const members = addresses.map((address) => new DevMember(address, addresses, folder));
+  const stopping = new AbortController();
+  const removeAll = (): void => {
+    for (const member of members) member.kill();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  };
+  // A closed standard output exits the process without passing through `finally`.
+  process.on("exit", removeAll);
+  try {
+    await Promise.race([signalled, serve(members, folder, isCheck, stopping.signal)]);
+  } finally {
+    stopping.abort();
+    for (const member of members) member.kill();
+    await Promise.allSettled(members.map(({ exited }) => exited));
+  }
+}
+
+async function serve(
+  members: readonly DevMember[],
+  folder: string,
+  isCheck: boolean,
+  stopping: AbortSignal,
+): Promise<void> {
+  const startMs = performance.now();
+  await Promise.all(members.map((member) => member.untilReady()));
+  const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+  const subject = members.length === 1 ? "1 member is" : `${String(members.length)} members are`;
+  print(`${subject} ready after ${seconds} s, logs and data in ${folder}`);
+  if (isCheck) return check(members);
+  printNextSteps(members.map(({ address }) => address.client));
+  await Promise.all(
+    members.map(async ({ address, exited, log }) => {
+      await exited;
+      if (!stopping.aborted) print(`${address.name} exited: see ${log}`);
+    }),
+  );
+  throw new CommandError("all members have exited");
+}
+
+function printNextSteps(endpoints: readonly string[]): void {
+  const kvorum = typedCommand();
+  print(`
+Try these in another terminal:
+  export ETCDCTL_ENDPOINTS=${endpoints.join(",")}
+  ${kvorum} put greeting hello
+  ${kvorum} get greeting
+  ${kvorum} status
+Ctrl-C stops the cluster and removes its data.`);
+}
+
+async function check(members: readonly DevMember[]): Promise<void> {
+  for (const { name, client } of members.map(({ address }) => address)) {
+    await withClient({ endpoints: [client] }, async (connected) => {
+      const keys = new KeySpace(connected);
+      await keys.put("check", name);
+      if ((await keys.get("check"))?.text !== name)
+        throw new CommandError(`${name} did not return the value that it stored`);
+    });
+    print(`${name} at ${client} wrote and read a key`);
+  }
+  print("1 passed, 0 failed");
+}
+
+/** Without this check, another server on the port would answer the readiness probe and receive the user's writes. */
+async function requireFree(port: number): Promise<void> {
+  const server = createServer().listen(port, "127.0.0.1");
+  try {
+    await once(server, "listening");
+  } catch (error) {
+    const cause =
+      (error as NodeJS.ErrnoException).code === "EADDRINUSE" ? "another program uses it" : (error as Error).message;
+    throw new CommandError(`cannot listen on port ${String(port)}: ${cause}. Choose other ports with --port.`);
+  }
+  await once(server.close(), "close");
+}
+
+function url(port: number): string {
+  return `http://127.0.0.1:${String(port)}`;
+}
+
+function print(text: string): void {
+  process.stdout.write(`${text}\n`);
+}

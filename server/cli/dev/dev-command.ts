@@ -1,0 +1,37 @@
+import type { Command } from "commander";
+import { CommandError, ExitCode } from "../command-error.ts";
+import { subcommand } from "../command-line.ts";
+
+const MEMBERS_MAX = 9;
+/** Leaves room below 65536 for the ports of all members. */
+const FIRST_PORT_MAX = 65_400;
+
+/** Adds `kvorum dev`: a throwaway cluster on the loopback interface. */
+export function addDevCommand(program: Command): void {
+  subcommand(program, "dev")
+    .description("run a throwaway cluster on this machine until Ctrl-C")
+    .allowExcessArguments(false)
+    .option("--members <count>", "the number of members", "3")
+    .option(
+      "--port <port>",
+      "clients connect to PORT, PORT+10, PORT+20 and so on; peers use the port above each",
+      "2379",
+    )
+    .option("--check", "write and read a key through each member, then stop")
+    .action(async (flags: { readonly members: string; readonly port: string; readonly check?: boolean }) => {
+      const { runDevCluster } = await import("./dev-cluster.ts");
+      await runDevCluster({
+        count: between(1, MEMBERS_MAX, "members", flags.members),
+        firstPort: between(1, FIRST_PORT_MAX, "port", flags.port),
+        isCheck: flags.check === true,
+      });
+    });
+}
+
+function between(least: number, most: number, flag: string, text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+  throw new CommandError(
+    `--${flag} takes a number from ${String(least)} to ${String(most)}, not "${text}"`,
+    ExitCode.badArguments,
+  );
+}

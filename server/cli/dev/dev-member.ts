@@ -1,0 +1,77 @@
+import { spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pause } from "../../timers/pause.ts";
+import { CommandError } from "../command-error.ts";
+import { ownCommand } from "../own-command.ts";
+
+const START_LIMIT_MS = 120_000;
+const POLL_MS = 50;
+const PROBE_LIMIT_MS = 2000;
+const SHOWN_LOG_LINES = 5;
+
+/** A member's name and URLs. */
+export interface MemberAddress {
+  readonly name: string;
+  readonly client: string;
+  readonly peer: string;
+}
+
+/** The process of one member of `kvorum dev`. Its data dir and log are in the cluster's folder. */
+export class DevMember {
+  readonly address: MemberAddress;
+  readonly log: string;
+  readonly exited: Promise<unknown>;
+  readonly #child: ChildProcess;
+
+  constructor(address: MemberAddress, all: readonly MemberAddress[], folder: string) {
+    const flags = {
+      name: address.name,
+      "data-dir": join(folder, address.name),
+      "listen-client-urls": address.client,
+      "advertise-client-urls": address.client,
+      "listen-peer-urls": address.peer,
+      "initial-advertise-peer-urls": address.peer,
+      "initial-cluster": all.map(({ name, peer }) => `${name}=${peer}`).join(","),
+    };
+    const env = { ...process.env };
+    // These variables describe another member. A config file or WAL folder would put this one on that member's data.
+    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"])
+      delete env[`ETCD_${flag.toUpperCase().replaceAll("-", "_")}`];
+    this.address = address;
+    this.log = join(folder, `${address.name}.log`);
+    const log = openSync(this.log, "a");
+    const [program, ...args] = [
+      ...ownCommand(),
+      "etcd",
+      ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
+    ];
+    // Detached, so that Ctrl-C reaches only the parent, which then removes the data.
+    this.#child = spawn(program, args, { env, stdio: ["ignore", log, log], detached: true });
+    closeSync(log);
+    this.exited = once(this.#child, "exit");
+  }
+
+  async untilReady(): Promise<void> {
+    const deadlineMs = performance.now() + START_LIMIT_MS;
+    while (performance.now() < deadlineMs) {
+      const signal = AbortSignal.timeout(PROBE_LIMIT_MS);
+      const response = await fetch(`${this.address.client}/readyz`, { signal }).catch(() => undefined);
+      if (response?.ok === true) return;
+      if ((this.#child.exitCode ?? this.#child.signalCode) !== null) throw this.#failure("exited before it was ready");
+      await pause(POLL_MS);
+    }
+    throw this.#failure(`was not ready within ${String(START_LIMIT_MS / 1000)} s`);
+  }
+
+  /** The data is about to be removed, so a graceful shutdown would save nothing. */
+  kill(): void {
+    this.#child.kill("SIGKILL");
+  }
+
+  #failure(what: string): CommandError {
+    const lines = readFileSync(this.log, "utf8").trimEnd().split("\n").slice(-SHOWN_LOG_LINES);
+    return new CommandError(`${this.address.name} ${what}. Its log ends with:\n${lines.join("\n")}`);
+  }
+}

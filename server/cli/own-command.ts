@@ -1,0 +1,25 @@
+import { existsSync, realpathSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** Whether this code runs from its sources. The build puts it into dist/lib/server. */
+export const isUnbuilt = import.meta.url.endsWith(".ts");
+
+/** The program and arguments that start this `kvorum` again. */
+export function ownCommand(): readonly [program: string, ...args: string[]] {
+  return isUnbuilt
+    ? [process.execPath, fileURLToPath(new URL("./kvorum-main.ts", import.meta.url))]
+    : [fileURLToPath(new URL("../../bin/kvorum", import.meta.url))];
+}
+
+/** What a user types, in another terminal, to start this `kvorum`. */
+export function typedCommand(): string {
+  const command = ownCommand();
+  // npx and npm scripts put node_modules/.bin on the PATH of their own processes only.
+  const folders = (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .filter((folder) => !folder.endsWith("node_modules/.bin"));
+  const found = folders.map((folder) => join(folder, "kvorum")).find((path) => existsSync(path));
+  if (found !== undefined && realpathSync(found) === command[0]) return "kvorum";
+  return command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+}
