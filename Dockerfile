@@ -1,6 +1,6 @@
 # One image for everything Kvorum runs: Node.js, Kvorum and its packages, without a shell, npm or a package manager.
-# BASE needs Node.js 26 as `node` and its `npm` on the PATH; `npm run pin-base` adds its digest, which a tagged release insists on.
-ARG BASE=docker.io/library/node:26-bookworm-slim
+# BASE needs the pinned Node.js (tools/node/package.json) as `node` and its `npm` on the PATH; `npm run pin-base` adds its digest, which a tagged release insists on.
+ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
 # Where the image's Node.js comes from, if BASE is not to be had for its architecture.
 ARG RUNTIME_BASE=${BASE}
 
@@ -10,6 +10,7 @@ ARG RUNTIME_BASE=${BASE}
 FROM --platform=${BUILDPLATFORM} ${BASE} AS production
 WORKDIR /kvorum
 COPY package.json package-lock.json ./
+COPY tools/node/package.json tools/node/
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc && \
@@ -20,7 +21,7 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
 FROM --platform=${TARGETPLATFORM} ${RUNTIME_BASE} AS runtime
 WORKDIR /kvorum
 COPY --from=production /kvorum /kvorum
-COPY tools/runtime-root.ts tools/
+COPY tools/pinned-node.ts tools/repository-root.ts tools/runtime-root.ts tools/
 RUN node tools/runtime-root.ts /runtime
 
 # Adds what builds, of the same lock file; `npm ci` would fetch everything again.
@@ -29,7 +30,7 @@ RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc
 COPY tsconfig.json tsconfig.build.json ./
-COPY tools/build.ts tools/bundle.ts tools/compile-ahead.ts tools/decoded-descriptors.ts tools/launcher.ts tools/repository-root.ts tools/
+COPY tools/build.ts tools/bundle.ts tools/compile-ahead.ts tools/decoded-descriptors.ts tools/launcher.ts tools/pinned-node.ts tools/repository-root.ts tools/
 COPY server server
 COPY operator operator
 RUN node tools/build.ts --no-check --no-packages --no-shell
@@ -41,7 +42,7 @@ COPY --from=production /kvorum/package.json package.json
 COPY --from=production /kvorum/node_modules node_modules
 COPY --from=build /kvorum/dist dist
 # Beside the PATH what the shell scripts of a checkout set: tools/launcher.ts.
-ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default
+ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382
 ENTRYPOINT ["/kvorum/dist/bin/etcd"]

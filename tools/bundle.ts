@@ -2,6 +2,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { rolldown, type OutputOptions, type Plugin } from "rolldown";
 import { DECODED_DESCRIPTORS } from "./decoded-descriptors.ts";
+import { SERVER_FOLDER } from "./launcher.ts";
+import { repositoryRoot } from "./repository-root.ts";
 
 /** A program that runs from few files. */
 interface Program {
@@ -34,9 +36,6 @@ const SMALL_TEXT: OutputOptions = {
   comments: { legal: true, annotation: false, jsdoc: false },
   minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
-
-/** Where in the build the server's files are. */
-export const SERVER_FOLDER = "lib/server";
 
 /** The executables, and the threads that they start from beside themselves. */
 const SERVER: Program = {
@@ -96,4 +95,18 @@ export async function bundle(folder: string): Promise<void> {
     const start = `new (require("./compiled-program.js").CompiledProgram)(__dirname).require("./${name}.js");\n`;
     writeFileSync(join(folder, SERVER_FOLDER, `start-${name}.js`), start);
   }
+}
+
+/** Bundles the demo and the programs that it starts into `lib/tools`, because Node does not run TypeScript under node_modules. */
+export async function bundleTools(folder: string): Promise<void> {
+  const built = await rolldown({
+    input: ["demo.ts", "kubernetes/provisioner.ts", "runtime-root.ts"].map((file) =>
+      join(repositoryRoot, "tools", file),
+    ),
+    platform: "node",
+    external: /^@kubernetes\//,
+    logLevel: "warn",
+  });
+  await built.write({ dir: join(folder, "lib/tools"), format: "esm" });
+  await built.close();
 }

@@ -13,6 +13,7 @@ const TOOLS = ["micromamba", "mamba", "conda"] as const;
 export function condaPrograms(packages: readonly string[], use: (folder: string) => void): boolean {
   const tool = TOOLS.find(isInstalled);
   if (tool === undefined) return false;
+  console.log(`installing ${packages.join(", ")} from conda-forge …`);
   const place = mkdtempSync(join(cacheFolder(), "conda-"));
   const prefix = join(place, "prefix");
   const channel = ["--override-channels", "--channel", "conda-forge"];

@@ -1,45 +1,48 @@
 import { parseArgs } from "node:util";
+import { causes } from "./causes.ts";
 import { DemoError } from "./demo/demo-error.ts";
 import { runDemo, tearDown } from "./demo/run-demo.ts";
+import { KVORUM } from "./demo/shell.ts";
 
-/** `npm run demo`: the main job on Kubernetes, command by command as a user would type it. */
-const { values: options } = parseArgs({
-  options: {
-    context: { type: "string" },
-    on: { type: "string" },
-    image: { type: "string" },
-    namespace: { type: "string", default: "kvorum-demo" },
-    down: { type: "boolean", default: false },
-    help: { type: "boolean", default: false },
-  },
-});
+/** `kvorum demo`: the operator's main job on Kubernetes, command by command as a user would type it. */
+const HELP = `Usage: kvorum demo [--context NAME | --on kind|machine] [--image REF] [--namespace NAME]
+       kvorum demo --down [--context NAME | --on kind|machine] [--namespace NAME]
 
-if (options.help) {
-  console.log(`npm run demo -- [--context NAME | --on kind|machine] [--image REF] [--namespace NAME]
-npm run demo -- --down [--context NAME | --on kind|machine]
+Installs the operator, creates a cluster, writes data, scales the cluster, deletes a pod, takes a backup and restores it
+into a second cluster. The demo prints each command before it runs it.
 
-Installs the operator by its chart, applies a cluster, writes data, scales it, deletes a pod, takes a backup to S3 and
-restores it into a second cluster. Every command is printed before it runs.
-
---context NAME    use the Kubernetes of this context of your kubeconfig; kind and minikube get the image loaded, others
-                  have to be able to pull it
 --on kind         start a throwaway Kubernetes in Docker; needs kind
---on machine      start one right on this machine; needs Linux, root, Go and Debian packages, which are installed
---image REF       the image to run instead of one that is built from this checkout
---namespace NAME  where the clusters are made (default kvorum-demo)
---down            remove everything again
+--on machine      start one directly on this machine; needs Linux, root and apt-get
+--context NAME    use this context of your kubeconfig; the demo never uses the current context by itself
+--image REF       run this image instead of building one; nodes other than kind's and minikube's need it
+--namespace NAME  the namespace of the clusters (default kvorum-demo)
+--down            remove what the demo created
 
-Without --context and --on, kind is the first choice. Programs that are missing are downloaded from their releases, or built where
-these are out of reach, and kept in ~/.cache/kvorum.`);
-} else {
-  try {
-    if (options.context !== undefined && options.on !== undefined)
-      throw new DemoError("pass --context or --on, not both");
-    if (options.down) await tearDown(options);
-    else await runDemo(options);
-  } catch (error) {
-    if (!(error instanceof DemoError)) throw error;
-    console.error(`\n${error.message}`);
-    process.exitCode = 1;
-  }
+Without --context and --on, kind is the first choice. The demo downloads missing programs from their releases. If those are
+out of reach, it takes them from conda-forge with micromamba, or else builds them with Go. They stay in ~/.cache/kvorum.`;
+
+try {
+  const { values: options } = parseArgs({
+    options: {
+      context: { type: "string" },
+      on: { type: "string" },
+      image: { type: "string" },
+      namespace: { type: "string", default: "kvorum-demo" },
+      down: { type: "boolean", default: false },
+      help: { type: "boolean", short: "h", default: false },
+    },
+  });
+  // kubectl and Helm read an empty name as the current context.
+  if (options.context?.trim() === "") throw new DemoError("--context needs the name of a context");
+  if (options.context !== undefined && options.on !== undefined)
+    throw new DemoError("pass --context or --on, not both");
+  // These variables are meant for the user's own servers. The demo's commands must not see them.
+  for (const name of Object.keys(process.env))
+    if (/^(HELM_KUBE|KUBERNETES_MASTER$|ETCDCTL_)/.test(name)) delete process.env[name];
+  if (options.help) console.log(HELP);
+  else if (options.down) await tearDown(options);
+  else await runDemo(options);
+} catch (error) {
+  console.error(`\nError: ${causes(error).join("\n  because: ")}\nRun "${KVORUM.shown} demo --help" for the options.`);
+  process.exitCode = 1;
 }

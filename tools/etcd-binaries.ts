@@ -74,9 +74,3 @@ export function etcd37(name: "etcd" | "etcdctl"): string {
 export function etcdSource(): string {
   return goModuleSource(`go.etcd.io/etcd/v3@${BENCHMARK}`);
 }
-
-if (process.argv[1] === import.meta.filename) {
-  console.log(etcdBinaries());
-  etcdWithV2();
-  etcd37("etcd");
-}

@@ -46,10 +46,9 @@ export function programPath(module: GoModule, name: string): string {
 
 /** Gets what is missing or of another version: from its release, else from conda-forge, else from source. Gives the folder of the programs. */
 export function goBinaries(modules: readonly GoModule[]): string {
-  for (const module of modules) download(module);
   const waiting = modules
-    .map((module) => ({ module, missing: module.builds.filter(({ name }) => isMissing(module, name)) }))
-    .filter(({ module, missing }) => missing.length > 0 && !install(module, missing));
+    .filter((module) => !prebuiltBinaries(module))
+    .map((module) => ({ module, missing: missingPrograms(module) }));
   if (waiting.length === 0) return binFolder();
   requireGo();
   const seconds = waiting.flatMap(({ missing }) => missing).reduce((sum, program) => sum + program.seconds, 0);
@@ -59,6 +58,21 @@ export function goBinaries(modules: readonly GoModule[]): string {
   for (const { module, missing } of waiting) build(module, missing);
   if (waiting.length > 1) console.log(`all built in ${since(startMs)}`);
   return binFolder();
+}
+
+/** Gets what is missing from its release, else from conda-forge, and builds nothing. Returns whether all programs are there. */
+export function prebuiltBinaries(module: GoModule): boolean {
+  download(module);
+  return hasBinaries(module) || install(module, missingPrograms(module));
+}
+
+/** Whether all programs of a module are in the cache. */
+export function hasBinaries(module: GoModule): boolean {
+  return missingPrograms(module).length === 0;
+}
+
+function missingPrograms(module: GoModule): readonly GoProgram[] {
+  return module.builds.filter(({ name }) => isMissing(module, name));
 }
 
 /** The path of one program, for those who need none of the others. */
@@ -95,7 +109,7 @@ function isMissing(module: GoModule, name: string): boolean {
 }
 
 function download(module: GoModule): void {
-  const names = module.builds.map(({ name }) => name).filter((name) => isMissing(module, name));
+  const names = missingPrograms(module).map(({ name }) => name);
   if (module.released === undefined || names.length === 0) return;
   makeFolders();
   releasedPrograms(module.released, names, (name, path) =>

@@ -1,5 +1,8 @@
+import { findPackageJSON } from "node:module";
 import { dirname } from "node:path";
-import { fileURLToPath } from "node:url";
 
-/** The folder of this checkout. */
-export const repositoryRoot = dirname(dirname(fileURLToPath(import.meta.url)));
+const manifest = findPackageJSON(import.meta.url);
+if (manifest === undefined) throw new Error(`there is no package.json above ${import.meta.filename}`);
+
+/** The folder of this checkout or, for the bundled demo, of the installed package. */
+export const repositoryRoot = dirname(manifest);

@@ -1,6 +1,8 @@
 import { chmodSync, cpSync, existsSync, mkdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { NODE_VERSION } from "./pinned-node.ts";
+import { repositoryRoot } from "./repository-root.ts";
 
 /**
  * `node tools/runtime-root.ts FOLDER`: copies what Node needs of the machine that this runs on to a folder, under the same paths, for an
@@ -8,6 +10,11 @@ import { join } from "node:path";
  */
 const [folder] = process.argv.slice(2);
 if (folder === undefined) throw new Error("say which folder: node tools/runtime-root.ts FOLDER");
+// The TLS code uses private APIs of Node, so only the tested version may go into an image.
+if (process.versions.node !== NODE_VERSION)
+  throw new Error(
+    `the base image has Node.js ${process.versions.node}: choose one with ${NODE_VERSION} (--build-arg BASE=…)`,
+  );
 
 /** `env` starts Node with several flags, which the first line of a script alone cannot. */
 const PROGRAMS = [process.execPath, "/usr/bin/env"];
@@ -17,7 +24,7 @@ const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", "/etc
 // Its libraries are loaded then, too.
 createRequire(import.meta.url)("leveldown");
 const { sharedObjects } = process.report.getReport() as unknown as { readonly sharedObjects: readonly string[] };
-const modules = join(import.meta.dirname, "../node_modules/");
+const modules = join(repositoryRoot, "node_modules/");
 // Node itself stands among them without a path, and so does what the kernel brings.
 const libraries = sharedObjects.filter((path) => path.startsWith("/") && !path.startsWith(modules));
 

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { productionPackages } from "./production-packages.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
 const SBOM_BYTES_MAX = 64 << 20;
@@ -14,21 +15,16 @@ export interface Spdx {
   readonly relationships: readonly { readonly spdxElementId: string; readonly relatedSpdxElement: string }[];
 }
 
-interface Locked {
-  readonly name?: string;
-  readonly version: string;
-  readonly dev?: true;
-  readonly optional?: true;
-  readonly devOptional?: true;
-}
-
 /** `npm run sbom`: the npm packages of the image. npm's own `--omit=dev` also drops those that a development tool uses as well. */
 export function sbom(): Spdx {
   const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: SBOM_BYTES_MAX } as const;
   const flags = ["--package-lock-only", "--sbom-format=spdx", "--include=dev", "--include=optional"];
   const all = JSON.parse(execFileSync("npm", ["sbom", ...flags], options)) as Spdx;
-  const shipped = shippedPackages();
-  const packages = all.packages.filter(({ name, versionInfo }) => shipped.has(`${name}@${versionInfo}`));
+  const locked = productionPackages(readFileSync(join(repositoryRoot, "package-lock.json"), "utf8"));
+  const shipped = new Set(locked.map(({ name, version }) => `${name}@${version}`));
+  const packages = all.packages.filter(
+    ({ SPDXID, name, versionInfo }) => SPDXID === all.documentDescribes[0] || shipped.has(`${name}@${versionInfo}`),
+  );
   const ids = new Set(["SPDXRef-DOCUMENT", ...packages.map(({ SPDXID }) => SPDXID)]);
   return {
     ...all,
@@ -37,18 +33,6 @@ export function sbom(): Spdx {
     packages,
     relationships: all.relationships.filter((each) => ids.has(each.spdxElementId) && ids.has(each.relatedSpdxElement)),
   };
-}
-
-/** What `npm ci --omit=dev --omit=optional` installs, each as `name@version`. */
-function shippedPackages(): ReadonlySet<string> {
-  const lock = JSON.parse(readFileSync(join(repositoryRoot, "package-lock.json"), "utf8")) as {
-    readonly packages: Readonly<Record<string, Locked>>;
-  };
-  return new Set(
-    Object.entries(lock.packages)
-      .filter(([, { dev, optional, devOptional }]) => (dev ?? optional ?? devOptional) === undefined)
-      .map(([path, { name = path.split("node_modules/").at(-1) ?? "", version }]) => `${name}@${version}`),
-  );
 }
 
 if (process.argv[1] === import.meta.filename) console.log(JSON.stringify(sbom(), undefined, 2));

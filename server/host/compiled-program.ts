@@ -59,7 +59,7 @@ export class CompiledProgram {
 
   #run(path: string): Module {
     const file = readFileSync(path);
-    const checksum = crc32(file, crc32(`${process.version} ${process.arch}`));
+    const checksum = crc32(file, crc32(`${process.version} ${process.platform} ${process.arch}`));
     // On the file's first line, so that stack traces count right.
     const source = `(function (exports, require, module, __filename, __dirname) { ${file.toString()}\n})`;
     const script = new Script(source, { filename: path, cachedData: bytecodeOf(path, checksum) });

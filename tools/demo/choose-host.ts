@@ -23,7 +23,7 @@ export function chooseHost({ wanted, kindObstacle, isRootOnLinux, isTerminal }: 
   if (isRootOnLinux) return "machine";
   throw new DemoError(
     `to start a Kubernetes the demo needs Docker and kind (${kindObstacle}), or Linux and root. ` +
-      'Or name one of your own: "npm run demo -- --context NAME"',
+      "Or name one of your own with --context NAME.",
   );
 }
 

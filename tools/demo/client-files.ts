@@ -1,12 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type } from "./shell.ts";
-import type { Program } from "./target.ts";
+import { type, type Program } from "./shell.ts";
 
-/** What etcdctl needs of the Secret NAME-connection, as files. */
+/** What a client needs of the Secret NAME-connection, as files. */
 export class ClientFiles {
-  /** Tells etcdctl where they are. */
+  /** Tells the client where they are. */
   readonly env: Readonly<Record<string, string>>;
   readonly #folder: string;
 

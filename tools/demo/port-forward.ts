@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { DemoError } from "./demo-error.ts";
-import type { Program } from "./target.ts";
+import type { Program } from "./shell.ts";
 
 const START_LIMIT_MS = 30_000;
 

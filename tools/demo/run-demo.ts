@@ -1,13 +1,13 @@
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
-import { example, s3Server } from "./manifests.ts";
+import { example } from "./manifests.ts";
 import { PortForward } from "./port-forward.ts";
-import { say, type } from "./shell.ts";
+import { KVORUM, quoted, say, type } from "./shell.ts";
 import { prepareTarget, programsOf, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
-const KEYS = 20;
+const KEYS = 5;
 const WAIT = "--timeout=5m";
 
 export interface DemoOptions extends TargetOptions {
@@ -25,9 +25,12 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   await demo.deletePod();
   await demo.backUp();
   await demo.restore();
-  const down =
-    options.context === undefined ? "npm run demo -- --down" : `npm run demo -- --down --context ${options.context}`;
-  say(`done. Look around with kubectl; "${down}" removes everything`);
+  const own = options.context === undefined ? [] : [`--context=${options.context}`, `--namespace=${options.namespace}`];
+  const kubeconfig = options.context === undefined ? [`--kubeconfig=${process.env["KUBECONFIG"] ?? ""}`] : [];
+  const look = [target.kubectl.path, ...kubeconfig, ...(target.kubectl.args ?? []), `--namespace=${options.namespace}`];
+  say("done");
+  console.log(`Look around:\n  ${look.map(quoted).join(" ")} get kvorum,pods`);
+  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(quoted)].join(" ")}`);
 }
 
 /** Removes all that the demo has made: clusters first, so that their operator still looks after them. */
@@ -98,12 +101,10 @@ class Demo {
   }
 
   async write(): Promise<void> {
-    say("some data, by etcdctl");
-    await this.#withClient("example", async (etcdctl) => {
-      for (let n = 1; n <= KEYS; n++)
-        await etcdctl(["put", `demo/${String(n).padStart(3, "0")}`, `value ${String(n)}`], n > 3);
-      console.log(`  … ${String(KEYS)} in all`);
-      await etcdctl(["get", "--prefix", "demo/", "--limit=3"]);
+    say("some data");
+    await this.#withClient("example", async (kvorum) => {
+      for (let n = 1; n <= KEYS; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
+      await kvorum(["get", "--prefix", "demo/"]);
     });
   }
 
@@ -125,11 +126,9 @@ class Demo {
   }
 
   async backUp(): Promise<void> {
-    say("an S3 server in a pod, and a backup to it");
-    const { s3Image, image, pullPolicy } = this.#target;
-    await this.#kubectl(["apply", "-f", "-"], s3Server({ image: s3Image, helper: image, pullPolicy }));
-    await this.#kubectl(["wait", "--for=condition=Ready", "pod/s3", WAIT]);
-    await this.#kubectl(["apply", "-f", "-"], example("backup.yaml"));
+    say("a backup to a volume");
+    await this.#kubectl(["apply", "-f", "-"], example("backup-store-volume.yaml"));
+    await this.#kubectl(["apply", "-f", "-"], example("backup.yaml").replace("name: s3", "name: volume"));
     await this.#kubectl(["wait", "--for=condition=Verified", "etcdbackup/before-upgrade", WAIT]);
     await this.#kubectl(["get", "etcdbackup", "before-upgrade", "-o", "yaml"]);
   }
@@ -142,13 +141,12 @@ class Demo {
     say("both have the same data");
     const keys: string[] = [];
     for (const cluster of ["example", "copy"]) {
-      await this.#withClient(cluster, async (etcdctl) => {
-        keys.push(await etcdctl(["get", "--prefix", "demo/", "--keys-only=false"], true));
-        await etcdctl(["get", "demo/001"]);
+      await this.#withClient(cluster, async (kvorum) => {
+        keys.push(await kvorum(["get", "--prefix", "demo/"]));
       });
     }
-    if (keys[0] !== keys[1] || !keys[0]?.includes("value 20"))
-      throw new DemoError("the restored cluster has other data");
+    if (keys[0] !== keys[1] || !keys[0]?.includes(`value ${String(KEYS)}`))
+      throw new DemoError("the restored cluster's data differs from the original's");
     console.log(`${String(KEYS)} of ${String(KEYS)} keys are equal`);
   }
 
@@ -176,7 +174,7 @@ class Demo {
 
   async #withClient(
     cluster: string,
-    work: (etcdctl: (args: readonly string[], isQuiet?: boolean) => Promise<string>) => Promise<void>,
+    work: (kvorum: (args: readonly string[]) => Promise<string>) => Promise<void>,
   ): Promise<void> {
     const files = await ClientFiles.fetch(this.#target.kubectl, this.#namespace, cluster);
     const forward = await PortForward.start(this.#target.kubectl, this.#namespace, `${cluster}-client`);
@@ -184,7 +182,7 @@ class Demo {
       const env = { ETCDCTL_ENDPOINTS: forward.endpoint, ...files.env };
       console.log("$ export ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=tls.crt ETCDCTL_KEY=tls.key");
       console.log(`$ export ETCDCTL_ENDPOINTS=${forward.endpoint}`);
-      await work((args, isQuiet = false) => type(this.#target.etcdctl, args, { env, isQuiet }));
+      await work((args) => type({ ...KVORUM, shown: "kvorum" }, args, { env }));
     } finally {
       forward.stop();
       files.remove();

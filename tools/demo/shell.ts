@@ -1,9 +1,23 @@
 import { spawn } from "node:child_process";
+import { join } from "node:path";
 import { repositoryRoot } from "../repository-root.ts";
 import { DemoError } from "./demo-error.ts";
 
 /** Longer than any step of the demo takes on a slow machine. */
 const COMMAND_LIMIT_MS = 15 * 60_000;
+
+/** A program as it is shown and where it is. */
+export interface Program {
+  readonly shown: string;
+  readonly path: string;
+  readonly args?: readonly string[];
+}
+
+/** This package's own command. `kvorum demo` says in the variable how the user can type it. */
+export const KVORUM: Program = {
+  shown: process.env["KVORUM_COMMAND"] ?? join(repositoryRoot, "dist/bin/kvorum"),
+  path: join(repositoryRoot, "dist/bin/kvorum"),
+};
 
 const startMs = performance.now();
 
@@ -31,7 +45,7 @@ export interface CommandOptions {
 
 /** Prints a command as a user would type it, runs it, shows what it prints, and returns that. */
 export async function type(
-  program: { readonly shown: string; readonly path: string; readonly args?: readonly string[] },
+  program: Program,
   args: readonly string[],
   { input, isQuiet = false, into, env = {} }: CommandOptions = {},
 ): Promise<string> {
@@ -65,6 +79,7 @@ export async function type(
   return output;
 }
 
-function quoted(argument: string): string {
+/** An argument as a shell word. */
+export function quoted(argument: string): string {
   return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`;
 }

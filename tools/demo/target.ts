@@ -1,34 +1,24 @@
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { etcdctlBinary } from "../etcd-binaries.ts";
-import { kubernetesBinary } from "../kubernetes/binaries.ts";
+import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
 import { chooseHost, namedHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
+import { imageContextFolder, writeImageContext } from "./image-context.ts";
 import { kindDown, kindKubeconfig, kindObstacle, kindUp } from "./kind-cluster.ts";
-import { say, type } from "./shell.ts";
-
-/** A program as it is shown and where it is. */
-export interface Program {
-  readonly shown: string;
-  readonly path: string;
-  readonly args?: readonly string[];
-}
+import { quoted, say, type, type Program } from "./shell.ts";
 
 /** The Kubernetes that the demo runs on, and with what. */
 export interface Target {
   readonly kubectl: Program;
   readonly helm: Program;
-  readonly etcdctl: Program;
   /** Repository and tag of the image that runs everything. */
   readonly image: string;
   /** Which image the tag means now, where a tag of this machine comes to mean another one with each build. */
   readonly imageId?: string;
   /** Never on a node that has it already. */
   readonly pullPolicy: "IfNotPresent" | "Never";
-  /** Image of the S3 server for the backup. */
-  readonly s3Image: string;
 }
 
 export interface TargetOptions {
@@ -37,7 +27,6 @@ export interface TargetOptions {
   readonly on?: string | undefined;
 }
 
-const PUBLIC_S3_IMAGE = "docker.io/versity/versitygw:latest";
 const DEV_IMAGE = "localhost/kvorum:dev";
 
 const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
@@ -54,6 +43,7 @@ export async function prepareTarget({ context, image, on }: TargetOptions): Prom
 /** Removes the throwaway Kubernetes wherever it runs, or only where `--on` says. */
 export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
   const host = namedHost(on);
+  rmSync(imageContextFolder, { recursive: true, force: true });
   const wasInKind = host !== "machine" && (await kindDown());
   if (host === "machine" || (host === undefined && isRootOnLinux)) {
     const { down } = await import("../kubernetes/cluster.ts");
@@ -77,6 +67,9 @@ async function askForHost(): Promise<Host> {
 
 async function inKind(image: string | undefined): Promise<Target> {
   say("a throwaway Kubernetes in Docker, by kind");
+  console.log(
+    `The demo adds the kind cluster kvorum-demo and the image ${DEV_IMAGE} to Docker. Your kubeconfig stays as it is.`,
+  );
   const context = await kindUp();
   useKubeconfig(kindKubeconfig);
   return ofContext(context, image);
@@ -88,19 +81,16 @@ function useKubeconfig(path: string): void {
 }
 
 async function throwaway(named: string | undefined): Promise<Target> {
-  say("a throwaway Kubernetes on this machine");
-  const { builtImageId, loadImage, loadS3Gateway, up } = await import("../kubernetes/cluster.ts");
-  await up({ log: console.log });
-  const image = named ?? (await loadImage({ log: console.log }));
-  const s3Image = await loadS3Gateway();
-  return {
-    ...(await throwawayPrograms()),
-    etcdctl: etcdctl(),
-    image,
-    ...(named === undefined && { imageId: builtImageId() }),
-    pullPolicy: named === undefined ? "Never" : "IfNotPresent",
-    s3Image,
-  };
+  say("a throwaway Kubernetes on this machine, with Kvorum as the store of its API server");
+  const { hostChanges } = await import("../kubernetes/host-changes.ts");
+  console.log(hostChanges());
+  useQuickestKubernetes();
+  const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
+  await up({ store: runningStore() ?? "kvorum" });
+  if (named !== undefined) return { ...(await throwawayPrograms()), image: named, pullPolicy: "IfNotPresent" };
+  say("the image, from this package's built files");
+  const image = await loadImage({ folder: writeImageContext() });
+  return { ...(await throwawayPrograms()), image, imageId: builtImageId(), pullPolicy: "Never" };
 }
 
 async function throwawayPrograms(): Promise<Pick<Target, "kubectl" | "helm">> {
@@ -113,14 +103,14 @@ async function throwawayPrograms(): Promise<Pick<Target, "kubectl" | "helm">> {
 }
 
 async function ofContext(context: string, image: string | undefined): Promise<Target> {
-  const programs = programsOf(context);
-  const base = { ...programs, etcdctl: etcdctl(), s3Image: PUBLIC_S3_IMAGE };
+  const base = programsOf(context);
   if (image !== undefined) return { ...base, image, pullPolicy: "IfNotPresent" };
   return { ...base, image: DEV_IMAGE, imageId: await giveImage(context), pullPolicy: "Never" };
 }
 
 /** The user's own kubectl and Helm, or else ours, for one context. */
 export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
+  if (onPath("kubectl") === undefined) useQuickestKubernetes("kubectl");
   const kubectl = { shown: "kubectl", path: onPath("kubectl") ?? kubernetesBinary("kubectl") };
   const helm = { shown: "helm", path: onPath("helm") ?? kubernetesBinary("helm") };
   return {
@@ -131,23 +121,19 @@ export function programsOf(context: string): Pick<Target, "kubectl" | "helm"> {
 
 /** Builds the image by docker and loads it into a kind or minikube cluster; others have to pull one. Gives its id. */
 async function giveImage(context: string): Promise<string> {
+  const folder = writeImageContext();
   const kind = /^kind-(.+)$/.exec(context)?.[1];
   if (kind === undefined && !context.startsWith("minikube")) {
     throw new DemoError(
       `the nodes of context ${context} cannot be given an image from here: push one to a registry that they reach ` +
-        "(docker build -t REF . && docker push REF) and name it with --image REF",
+        `(docker build --tag REF ${quoted(folder)} && docker push REF) and name it with --image REF`,
     );
   }
   const docker = required("docker", "or name an image with --image REF");
-  await type(docker, ["build", "--tag", DEV_IMAGE, "."]);
+  await type(docker, ["build", "--tag", DEV_IMAGE, folder]);
   if (kind !== undefined) await type(required("kind", ""), ["load", "docker-image", DEV_IMAGE, "--name", kind]);
   else await type(required("minikube", ""), ["image", "load", DEV_IMAGE, "--profile", context]);
   return (await type(docker, ["image", "inspect", "--format={{.Id}}", DEV_IMAGE], { isQuiet: true })).trim();
-}
-
-function etcdctl(): Program {
-  const found = onPath("etcdctl");
-  return { shown: "etcdctl", path: found ?? etcdctlBinary() };
 }
 
 function required(name: string, advice: string): Program {

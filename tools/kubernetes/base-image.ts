@@ -2,9 +2,8 @@ import { execFile } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { must } from "../../server/base/assert.ts";
 import { NODE_ARCH, type Architecture } from "../architecture.ts";
-import { repositoryRoot } from "../repository-root.ts";
+import { NODE_VERSION } from "../pinned-node.ts";
 import { buildah } from "./buildah.ts";
 import { imageFolder } from "./places.ts";
 
@@ -43,17 +42,14 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   return BASE_IMAGE;
 }
 
-/** The same for another architecture, without npm and with the Node that package.json names for it; gives its name. */
+/** The same for another architecture, without npm and with the pinned Node; gives its name. */
 export async function foreignBaseImage(architecture: Architecture): Promise<string> {
-  const { optionalDependencies } = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
-    readonly optionalDependencies: Readonly<Record<string, string>>;
-  };
   const node = `node-linux-${NODE_ARCH[architecture]}`;
   const name = `${BASE_IMAGE}-${architecture}`;
   const context = mkdtempSync(join(imageFolder, "base-"));
   try {
     await debian(join(context, "debian.tar"), `--architectures=${architecture}`);
-    await pack(`${node}@${must(optionalDependencies[node])}`, context, "node.tgz");
+    await pack(`${node}@${NODE_VERSION}`, context, "node.tgz");
     await run("tar", ["--no-same-owner", "-xzf", "node.tgz", "package/bin/node"], { cwd: context });
     writeFileSync(
       join(context, "Dockerfile"),

@@ -1,7 +1,14 @@
-import { join } from "node:path";
 import { corednsRelease, helmRelease, kubernetesRelease, versitygwRelease } from "../downloads/released-file.ts";
 import { releasedEtcdBinaries } from "../etcd-binaries.ts";
-import { goBinaries, goBinary, programPath, type GoModule, type GoProgram } from "../go-binaries.ts";
+import {
+  goBinaries,
+  goBinary,
+  hasBinaries,
+  prebuiltBinaries,
+  programPath,
+  type GoModule,
+  type GoProgram,
+} from "../go-binaries.ts";
 
 /** One release of each supported minor version, oldest first. conda-forge has those up to 1.34. */
 const RELEASES: Readonly<Record<string, string>> = {
@@ -18,8 +25,9 @@ const RELEASES: Readonly<Record<string, string>> = {
 /** The minor versions of Kubernetes that the chart supports, oldest first. */
 export const KUBERNETES_MINORS: readonly string[] = Object.keys(RELEASES);
 export const NEWEST_KUBERNETES_MINOR = "1.37";
-/** The release of Kubernetes for demo and tests. */
-export const KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
+const NEWEST_ON_CONDA = "1.34";
+/** The release of Kubernetes in use. The tests keep the newest; the demo calls `useQuickestKubernetes`. */
+export let KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
 const COREDNS = "v1.12.4";
 const HELM = "v3.19.0";
 const VERSITYGW = "v1.8.0";
@@ -43,7 +51,9 @@ export function kubernetesModule(minor: string): GoModule {
     staging: `k8s.io/kubernetes@${release}`,
     ldflags: `-s -w -X ${VERSION}.gitVersion=${release} -X ${VERSION}.gitMajor=1 -X ${VERSION}.gitMinor=${minor.slice(2)}`,
     released: kubernetesRelease(release),
-    conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
+    ...(KUBERNETES_MINORS.indexOf(minor) <= KUBERNETES_MINORS.indexOf(NEWEST_ON_CONDA) && {
+      conda: ["server", "node", "client"].map((part) => `kubernetes-${part}=${release.slice(1)}`),
+    }),
     builds: [
       kubernetes("kube-apiserver", 220),
       kubernetes("kube-controller-manager", 30),
@@ -55,10 +65,7 @@ export function kubernetesModule(minor: string): GoModule {
   };
 }
 
-const KUBERNETES_MODULE = kubernetesModule(KUBERNETES_MINOR);
-
-const MODULES: readonly GoModule[] = [
-  KUBERNETES_MODULE,
+const ADD_ONS: readonly GoModule[] = [
   {
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
@@ -74,44 +81,60 @@ const MODULES: readonly GoModule[] = [
     conda: [`kubernetes-helm=${HELM.slice(1)}`],
     builds: [{ name: "helm", path: "helm.sh/helm/v3/cmd/helm", seconds: 60 }],
   },
-  {
-    name: "versitygw",
-    require: [`github.com/versity/versitygw@${VERSITYGW}`],
-    released: versitygwRelease(VERSITYGW),
-    builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
-  },
-  {
-    name: "pause",
-    require: [],
-    sources: [join(import.meta.dirname, "pause.go")],
-    builds: [{ name: "pause", path: ".", seconds: 10 }],
-  },
 ];
 
-/** Downloads or builds what is missing of Kubernetes, CoreDNS, Helm, an S3 gateway and etcd. Gives the folder of all but the first. */
+const S3_GATEWAY: GoModule = {
+  name: "versitygw",
+  require: [`github.com/versity/versitygw@${VERSITYGW}`],
+  released: versitygwRelease(VERSITYGW),
+  builds: [{ name: "versitygw", path: "github.com/versity/versitygw/cmd/versitygw", seconds: 150 }],
+};
+
+/** Downloads or builds what is missing of Kubernetes, CoreDNS and Helm. */
+export function clusterBinaries(): void {
+  goBinaries([kubernetesModule(KUBERNETES_MINOR), ...ADD_ONS]);
+}
+
+/** The same with an S3 gateway and etcd, for the tests. Returns the folder of all programs but Kubernetes' own. */
 export function kubernetesBinaries(): string {
-  goBinaries(MODULES);
+  clusterBinaries();
+  s3GatewayBinary();
   return releasedEtcdBinaries();
 }
 
-/** Where `kubernetesBinaries` puts one of Kubernetes' own programs. */
+/**
+ * Selects a Kubernetes that needs no build, if there is one, unless KVORUM_KUBERNETES names a version. Call it before
+ * importing `cluster.ts`, whose modules compute their programs' paths when they load.
+ */
+export function useQuickestKubernetes(only?: string): void {
+  if (process.env["KVORUM_KUBERNETES"] !== undefined) return;
+  const needed = (minor: string): GoModule => {
+    const module = kubernetesModule(minor);
+    return { ...module, builds: module.builds.filter(({ name }) => name === (only ?? name)) };
+  };
+  const minors = [NEWEST_KUBERNETES_MINOR, NEWEST_ON_CONDA];
+  KUBERNETES_MINOR =
+    minors.find((minor) => hasBinaries(needed(minor))) ??
+    minors.find((minor) => prebuiltBinaries(needed(minor))) ??
+    NEWEST_KUBERNETES_MINOR;
+}
+
+/** Where `clusterBinaries` puts one of Kubernetes' own programs. */
 export function kubernetesPath(name: string): string {
-  return programPath(KUBERNETES_MODULE, name);
+  return programPath(kubernetesModule(KUBERNETES_MINOR), name);
 }
 
 /** The program of the S3 gateway alone, for tests that need no Kubernetes. */
 export function s3GatewayBinary(): string {
-  return goBinary(MODULES, "versitygw");
+  return goBinary([S3_GATEWAY], "versitygw");
 }
 
 /** One program alone, for those who start no whole Kubernetes. */
 export function kubernetesBinary(name: string): string {
-  return goBinary(MODULES, name);
+  return goBinary([kubernetesModule(KUBERNETES_MINOR), ...ADD_ONS], name);
 }
 
 /** One of Kubernetes' own programs of the given minor version, whatever KVORUM_KUBERNETES says. */
 export function kubernetesBinaryOf(minor: string, name: string): string {
   return goBinary([kubernetesModule(minor)], name);
 }
-
-if (process.argv[1] === import.meta.filename) console.log(kubernetesBinaries());

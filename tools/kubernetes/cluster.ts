@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { binFolder } from "../go-binaries.ts";
+import { s3GatewayBinary } from "./binaries.ts";
 import { importImages } from "./containerd-images.ts";
 import { buildImage, KVORUM_IMAGE, type ImageOptions } from "./image.ts";
 import { programImage } from "./program-image.ts";
@@ -28,12 +29,13 @@ export async function loadImage(options: ImageOptions = {}): Promise<string> {
 
 /** Gives the node the image of an S3 server over a folder (its program is `/versitygw`) and tells its name. */
 export function loadS3Gateway(): Promise<string> {
+  s3GatewayBinary();
   return loadProgram("versitygw");
 }
 
 /** Gives the node an image that starts a static program of the cache, and tells its name. */
 export async function loadProgram(program: string): Promise<string> {
   const image = `localhost/${program}:1`;
-  await importImages(programImage(program, image));
+  await importImages(programImage(join(binFolder(), program), image));
   return image;
 }

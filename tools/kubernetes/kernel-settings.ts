@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { stateFolder } from "./places.ts";
 
 /** What kubelet changes for the whole machine, whoever else is on it. */
-const SETTINGS = [
+export const SETTINGS = [
   "vm/overcommit_memory",
   "vm/panic_on_oom",
   "kernel/panic",

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { binFolder } from "../go-binaries.ts";
+import { PAUSE } from "./packages.ts";
 import { addresses, linkName, logFolder, nodeName, stateFolder } from "./places.ts";
 import { markedProcess, processMark } from "./process-start.ts";
 import { until } from "./until.ts";
@@ -22,7 +22,7 @@ mount --make-rshared /
 for folder in ${OWN_FOLDERS.join(" ")}; do mount -t tmpfs tmpfs "$folder"; done
 hostname ${nodeName}
 ip link set lo up
-exec "$0"
+exec "$0" "$@"
 `;
 
 /** The process id of the machine's first process, as the host sees it; undefined if no machine runs. */
@@ -37,11 +37,10 @@ export async function openMachine(): Promise<void> {
   for (const folder of [...OWN_FOLDERS, logFolder]) mkdirSync(folder, { recursive: true });
   const namespaces = ["--pid", "--net", "--mount", "--uts", "--ipc", "--mount-proc", "--propagation", "slave"];
   const log = openSync(join(logFolder, "machine.log"), "a");
-  const parent = spawn(
-    "unshare",
-    [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP, join(binFolder(), "pause")],
-    { detached: true, stdio: ["ignore", log, log] },
-  );
+  const parent = spawn("unshare", [...namespaces, "--fork", "--kill-child", "--", "sh", "-c", SETUP, ...PAUSE], {
+    detached: true,
+    stdio: ["ignore", log, log],
+  });
   closeSync(log);
   parent.unref();
   if (parent.pid === undefined) throw new Error("unshare, of Debian's package util-linux, does not start");
@@ -106,7 +105,7 @@ function firstProcess(): number | undefined {
   const pid = machinePid();
   if (pid === undefined) throw new Error(`see ${join(logFolder, "machine.log")}`);
   const command = readFileSync(`/proc/${String(pid)}/cmdline`, "utf8").split("\0")[0];
-  return command?.endsWith("/pause") === true ? pid : undefined;
+  return command === PAUSE[0] ? pid : undefined;
 }
 
 /** The process that made the namespaces and waits for their end. */

@@ -1,23 +1,16 @@
 import { Command, Option } from "commander";
+import { causes } from "../causes.ts";
 import { down, kubeconfigPath, kubectlPath, loadImage, loadS3Gateway, up } from "./cluster.ts";
 import { STORES, type Store } from "./control-plane.ts";
-import { addresses, imageFolder, linkName, stateFolder } from "./places.ts";
+import { hostChanges } from "./host-changes.ts";
 import { status } from "./status.ts";
 
 /** `node tools/kubernetes/main.ts`: a Kubernetes to try things on, which goes without a trace. */
 const NEEDS = `
-Needs Linux, root, Go 1.24 and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37
-(1.34 with KVORUM_KUBERNETES=1.34).
-Where its releases are out of reach it is built from source:
-about ten minutes on two cores, or three if micromamba, mamba or conda is there, which fetches most of it from conda-forge.
-Each later one takes some ten seconds.
+Needs Linux, root and Debian's packages, which "up" installs. The first "up" downloads Kubernetes 1.37, or the version in
+KVORUM_KUBERNETES. If its release is out of reach, "up" takes it from conda-forge (up to 1.34) or builds it with Go.
 
-What it touches: the cluster is a machine made of Linux namespaces, so that its processes, mounts, interfaces, addresses
-and packet filter rules are its own and end with it. Outside of it there are only
-  ${stateFolder}  all its state, removed by "down"
-  ${imageFolder}  image archives and layers, and beside it bin/ and go/: kept
-  interface ${linkName} with ${addresses.host} and a route to ${addresses.range}, where the host reaches node, pods and services
-  cgroup kubepods, and kernel settings that kubelet changes (vm.overcommit_memory, kernel.panic …): set back by "down"
+${hostChanges()}
 It has no way to the world: images come by "load-image", and only names of the cluster are resolved.
 
 Try:
@@ -69,11 +62,6 @@ program
 try {
   await program.parseAsync();
 } catch (error) {
-  console.error(messages(error).join("\n  because: "));
+  console.error(causes(error).join("\n  because: "));
   process.exitCode = 1;
-}
-
-function messages(error: unknown): readonly string[] {
-  if (!(error instanceof Error)) return [String(error)];
-  return [error.message, ...(error.cause === undefined ? [] : messages(error.cause))];
 }

@@ -2,10 +2,14 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
+/** The first process of each pod and of the machine: a static program that only reaps its children. */
+export const PAUSE = ["/usr/bin/catatonit", "-P"] as const;
+
 /** Debian's packages, each with a file that tells that it is there. */
 const PACKAGES = {
   containerd: "containerd",
   runc: "runc",
+  catatonit: PAUSE[0],
   "containernetworking-plugins": "/usr/lib/cni/ptp",
   iproute2: "ip",
   iptables: "iptables",

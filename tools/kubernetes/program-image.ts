@@ -2,7 +2,6 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { binFolder } from "../go-binaries.ts";
 import { imageFolder } from "./places.ts";
 
 /** The images that hold one static program each, by the program's name. */
@@ -11,10 +10,10 @@ export const COREDNS_IMAGE = "localhost/coredns:1";
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 
-/** An archive, as `docker save` writes it, of an image that holds nothing but one of our programs; made once. */
-export function programImage(program: string, image: string): string {
+/** An archive, as `docker save` writes it, of an image that holds nothing but one static program; made once. */
+export function programImage(binary: string, image: string, args: readonly string[] = []): string {
+  const program = basename(binary);
   const archive = join(imageFolder, `${program}.tar`);
-  const binary = join(binFolder(), program);
   if (existsSync(archive) && isNewer(archive, binary)) return archive;
   mkdirSync(imageFolder, { recursive: true });
   const work = mkdtempSync(join(imageFolder, `${program}-`));
@@ -26,7 +25,7 @@ export function programImage(program: string, image: string): string {
     const config = {
       architecture: ARCHITECTURES[process.arch] ?? process.arch,
       os: "linux",
-      config: { Entrypoint: [`/${program}`], User: "65532:65532" },
+      config: { Entrypoint: [`/${program}`, ...args], User: "65532:65532" },
       rootfs: { type: "layers", diff_ids: [`sha256:${layer}`] },
     };
     writeFileSync(join(work, "config.json"), JSON.stringify(config));

@@ -1,7 +1,9 @@
 import { Resolver } from "node:dns/promises";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { kubernetesBinaries } from "./binaries.ts";
+import { releasedEtcdBinaries } from "../etcd-binaries.ts";
+import { binFolder } from "../go-binaries.ts";
+import { clusterBinaries } from "./binaries.ts";
 import { makeCertificates } from "./certificates.ts";
 import { clusterObjects } from "./cluster-objects.ts";
 import { containerdAnswers, importImages } from "./containerd-images.ts";
@@ -12,7 +14,7 @@ import { kubectl, kubectlWithInput } from "./kubectl.ts";
 import { openMachine } from "./machine.ts";
 import { configureNode, containerd, kubelet, kubeProxy } from "./node.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
-import { requirePackages } from "./packages.ts";
+import { PAUSE, requirePackages } from "./packages.ts";
 import { addresses, kubeconfigPath, nodeName, stateFolder, volumesFolder } from "./places.ts";
 import { podCgroupsAreBusy } from "./pod-cgroups.ts";
 import { COREDNS_IMAGE, PAUSE_IMAGE, programImage } from "./program-image.ts";
@@ -41,7 +43,8 @@ export async function up(options: UpOptions = {}): Promise<void> {
   requireRootOnLinux();
   await oneAtATime("kubernetes", async () => {
     requirePackages();
-    kubernetesBinaries();
+    clusterBinaries();
+    if (options.store !== "kvorum") releasedEtcdBinaries();
     await makeCluster(options);
   });
 }
@@ -87,8 +90,8 @@ async function start(store: Store, step: (what: string) => void): Promise<void> 
 
 async function loadProgramImages(step: (what: string) => void): Promise<void> {
   await until("containerd answers", READY_LIMIT_MS, async () => (await containerdAnswers()) || undefined);
-  await importImages(programImage("pause", PAUSE_IMAGE));
-  await importImages(programImage("coredns", COREDNS_IMAGE));
+  await importImages(programImage(PAUSE[0], PAUSE_IMAGE, PAUSE.slice(1)));
+  await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
   step("containerd runs and has the images of pods and DNS");
 }
 

@@ -1,7 +1,7 @@
 import type { EtcdClusterSpecInput } from "../../../operator/types/etcd-cluster-spec.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { kubectl, kubectlWithInput, loadS3Gateway } from "../../../tools/kubernetes/cluster.ts";
-import { s3Server } from "../../../tools/demo/manifests.ts";
+import { s3Server } from "./s3-server.ts";
 import type { Verdicts } from "../../support/verdicts.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { Observer, type Finding, type JudgeOptions } from "../observer/observer.ts";
@@ -140,7 +140,7 @@ export class TestCase {
   /** An S3 server in a pod, and the EtcdBackupStore `s3` that points to it. */
   async startS3(): Promise<void> {
     const image = await loadS3Gateway();
-    await this.apply(s3Server({ image, helper: this.#stage.image, pullPolicy: "Never" }));
+    await this.apply(s3Server({ image, helper: this.#stage.image }));
     await this.kubectl("wait", "--for=condition=Ready", "pod/s3", "--timeout=90s");
   }
 

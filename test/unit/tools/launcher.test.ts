@@ -1,17 +1,45 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS } from "../../../tools/launcher.ts";
+import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "../../../tools/launcher.ts";
+import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
 
-/** What Linux reads of the first line of a script. */
-const LONGEST_FIRST_LINE = 255;
+/** Linux before 5.1 reads this much of a script's first line. */
+const LONGEST_FIRST_LINE = 127;
+const DOCKERFILES = ["Dockerfile", "tools/demo/Dockerfile"];
+const read = (path: string) => readFileSync(path, "utf8");
 
-test("the image sets what the shell scripts set", () => {
-  const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(readFileSync("Dockerfile", "utf8")) ?? [];
-  expect(Object.fromEntries(environment.split(" ").map((pair) => pair.split("=")))).toEqual(LAUNCHER_ENVIRONMENT);
+test.each(DOCKERFILES)("%s sets what the shell scripts set, on the pinned Node", (file) => {
+  const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(read(file)) ?? [];
+  expect(environment.split(" ")).toEqual(Object.entries(LAUNCHER_ENVIRONMENT).map((pair) => pair.join("=")));
+  expect(read(file)).toContain(`ARG BASE=docker.io/library/node:${NODE_VERSION}-`);
 });
 
-test("the kernel starts Node with all flags", () => {
-  const [first = ""] = directLauncher("lib/etcd.js").split("\n");
-  expect(first).toBe(`#!/usr/bin/env -S node ${NODE_FLAGS.join(" ")}`);
+test("the demo's image runs as the released one does", () => {
+  const [released, demo] = DOCKERFILES.map((file) => read(file).slice(read(file).indexOf("\nENV ")));
+  expect(demo).toBe(released);
+});
+
+test.each([[NODE_FLAGS], [OPERATOR_NODE_FLAGS]])("an old kernel starts Node with all of %j", (flags) => {
+  const [first = ""] = directLauncher("lib/etcd.js", flags).split("\n");
   expect(first.length).toBeLessThanOrEqual(LONGEST_FIRST_LINE);
+  const given = [...first.split(" "), ...LAUNCHER_ENVIRONMENT.NODE_OPTIONS.split(" ")];
+  // NODE_NO_WARNINGS stands for this one.
+  expect(flags.filter((flag) => !given.includes(flag))).toEqual(["--no-warnings"]);
+});
+
+test("Linux and macOS have one Node version, and an installed package checks the lock file's checksums", () => {
+  const { packages } = JSON.parse(read("package-lock.json"));
+  const { integrity } = JSON.parse(read("tools/node/package.json"));
+  expect(NODE_PACKAGES.map((name) => name.replace(/^node-(bin-)?/, "")).toSorted()).toEqual([
+    "darwin-arm64",
+    "darwin-x64",
+    "linux-arm64",
+    "linux-x64",
+  ]);
+  for (const name of NODE_PACKAGES)
+    expect(packages[`node_modules/${name}`]).toMatchObject({
+      version: NODE_VERSION,
+      integrity: integrity[name],
+      dev: true,
+    });
 });

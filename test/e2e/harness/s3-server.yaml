@@ -33,7 +33,7 @@ spec:
   initContainers:
     - name: bucket
       image: HELPER-IMAGE
-      imagePullPolicy: HELPER-PULL-POLICY
+      imagePullPolicy: Never
       command: [node, --eval, 'fs.mkdirSync("/data/backups", { recursive: true })']
       volumeMounts:
         - name: data
@@ -45,7 +45,7 @@ spec:
   containers:
     - name: s3
       image: S3-IMAGE
-      imagePullPolicy: S3-PULL-POLICY
+      imagePullPolicy: Never
       args: [--access=demo, --secret=demo-secret, --port=:7070, posix, /data]
       ports:
         - containerPort: 7070

@@ -1,0 +1,17 @@
+# The demo's image, from built files: tools/demo/image-context.ts gathers them. Its last stage equals that of ../../Dockerfile.
+ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
+
+FROM ${BASE} AS runtime
+COPY . /kvorum
+RUN node /kvorum/dist/lib/tools/runtime-root.js /runtime
+
+FROM scratch
+COPY --from=runtime /runtime /
+WORKDIR /kvorum
+COPY package.json package.json
+COPY node_modules node_modules
+COPY dist dist
+ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
+USER 65532:65532
+EXPOSE 2379 2380 2381 2382
+ENTRYPOINT ["/kvorum/dist/bin/etcd"]

@@ -1,0 +1,42 @@
+import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { join, relative } from "node:path";
+import { cacheFolder } from "../cache-folder.ts";
+import { directLauncher, writeLaunchers } from "../launcher.ts";
+import { productionPackages } from "../production-packages.ts";
+import { repositoryRoot } from "../repository-root.ts";
+import { DemoError } from "./demo-error.ts";
+
+/** The build context of the demo's image. */
+export const imageContextFolder = join(cacheFolder(), "demo-image");
+
+/** Fills the build context with the built files and their packages. An installed package has no sources and no lock file. */
+export function writeImageContext(): string {
+  if (!existsSync(join(repositoryRoot, "dist/lib/tools")))
+    throw new DemoError('the build is missing: run "npm run build"');
+  rmSync(imageContextFolder, { recursive: true, force: true });
+  const copy = (from: string, to: string): void =>
+    cpSync(join(repositoryRoot, from), join(imageContextFolder, to), {
+      recursive: true,
+      dereference: true,
+      filter: isNeeded,
+    });
+  for (const path of ["package.json", "dist/lib", ...packageFolders()]) copy(path, path);
+  copy("tools/demo/Dockerfile", "Dockerfile");
+  writeLaunchers(join(imageContextFolder, "dist"), directLauncher);
+  // Pods run as another user, so a strict umask must not reach the image.
+  for (const name of readdirSync(imageContextFolder, { recursive: true, encoding: "utf8" })) {
+    const path = join(imageContextFolder, name);
+    chmodSync(path, (statSync(path).mode & 0o100) === 0 ? 0o644 : 0o755);
+  }
+  return imageContextFolder;
+}
+
+/** An installed package bundles exactly what it needs. A checkout's node_modules also holds the development tools. */
+function packageFolders(): readonly string[] {
+  const lock = join(repositoryRoot, "package-lock.json");
+  return existsSync(lock) ? productionPackages(readFileSync(lock, "utf8")).map(({ path }) => path) : ["node_modules"];
+}
+
+function isNeeded(path: string): boolean {
+  return !/(\.d\.[cm]?ts|\.map|\/\.bin)$/.test(relative(repositoryRoot, path));
+}

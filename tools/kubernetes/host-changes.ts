@@ -1,0 +1,18 @@
+import { cacheFolder } from "../cache-folder.ts";
+import { SETTINGS } from "./kernel-settings.ts";
+import { missingPackages } from "./packages.ts";
+import { addresses, linkName, stateFolder } from "./places.ts";
+
+/** What a throwaway cluster changes on this machine, as text for the user. */
+export function hostChanges(): string {
+  const packages = missingPackages();
+  return [
+    "The cluster runs in Linux namespaces of its own. These changes to the host are undone when it is removed:",
+    `  the folder ${stateFolder}, and the cgroup kubepods`,
+    `  the interface ${linkName}, with a route to ${addresses.range}`,
+    `  the kubelet's kernel settings: ${SETTINGS.map((name) => name.replaceAll("/", ".")).join(", ")}`,
+    "These stay:",
+    `  programs and images in ${cacheFolder()}`,
+    ...(packages.length === 0 ? [] : [`  the Debian packages ${packages.join(", ")}`]),
+  ].join("\n");
+}

@@ -1,0 +1,27 @@
+/** A package of the lock file. */
+export interface LockedPackage {
+  /** Its folder, relative to the checkout. */
+  readonly path: string;
+  readonly name: string;
+  readonly version: string;
+}
+
+interface LockEntry {
+  readonly name?: string;
+  readonly version: string;
+  readonly dev?: true;
+  readonly optional?: true;
+  readonly devOptional?: true;
+  readonly link?: true;
+}
+
+/** The packages that `npm ci --omit=dev --omit=optional` installs, from the text of package-lock.json. */
+export function productionPackages(lockFile: string): readonly LockedPackage[] {
+  const { packages } = JSON.parse(lockFile) as { readonly packages: Readonly<Record<string, LockEntry>> };
+  return Object.entries(packages)
+    .filter(
+      ([path, { dev, optional, devOptional, link }]) =>
+        path !== "" && (dev ?? optional ?? devOptional ?? link) === undefined,
+    )
+    .map(([path, { name = path.split("node_modules/").at(-1) ?? "", version }]) => ({ path, name, version }));
+}
