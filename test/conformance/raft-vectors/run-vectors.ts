@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { goModuleSource } from "../../../tools/go-binaries.ts";
 import { type Directive, parseDataDriven } from "../../support/data-driven.ts";
 import { confChangeScript } from "./conf-change-script.ts";
 import { interactionScript } from "./interaction-script.ts";
@@ -8,10 +9,13 @@ import { quorumScript } from "./quorum-script.ts";
 /** Runs the directives of one file in order and keeps state between them. */
 export type Script = (directive: Directive) => string;
 
+const MODULE = "go.etcd.io/raft/v3@v3.6.0";
+
+/** The module's folders of vectors, and the script that runs each. */
 const folders: Readonly<Record<string, () => Script>> = {
-  quorum: quorumScript,
-  confchange: confChangeScript,
-  interaction: interactionScript,
+  "quorum/testdata": quorumScript,
+  "confchange/testdata": confChangeScript,
+  testdata: interactionScript,
 };
 
 /** A directive and what our raft answered. */
@@ -28,9 +32,10 @@ export interface FileOutcome {
 
 /** Runs every vector file; a directive that throws has the error as its output. */
 export function runVectors(): FileOutcome[] {
-  const root = join(import.meta.dirname, "testdata");
+  const root = goModuleSource(MODULE);
   return Object.entries(folders).flatMap(([folder, makeScript]) =>
     readdirSync(join(root, folder))
+      .filter((file) => file.endsWith(".txt"))
       .toSorted()
       .map((file) => ({ name: `${folder}/${file}`, outcomes: runFile(join(root, folder, file), makeScript()) })),
   );
