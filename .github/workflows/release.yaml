@@ -28,7 +28,7 @@ jobs:
           node-version: 26
       - run: sudo apt-get update && sudo apt-get install --yes buildah qemu-user-static binfmt-support
       - run: npm ci
-      - run: npm run check && npm run test:quick
+      - run: npm run check && npm test
       - name: Make the release
         run: sudo env "PATH=$PATH" npm run release -- --repository "$GITHUB_REPOSITORY" --image "${IMAGE,,}" ${TAG:+--tag "$TAG"}
       - uses: actions/upload-artifact@v5

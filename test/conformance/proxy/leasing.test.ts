@@ -6,18 +6,8 @@ import { forAll } from "../../support/lifetime.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { comparable } from "./comparable.ts";
-import {
-  asked,
-  leasedMember,
-  leasingProxy,
-  leasingWorld,
-  owned,
-  put,
-  read,
-  type LeasedMember,
-  type Makers,
-} from "./leasing-world.ts";
-import type { Maker, RunningProxy } from "./running-proxy.ts";
+import { asked, leasingWorld, owned, put, read, type Makers } from "./leasing-world.ts";
+import type { RunningProxy } from "./running-proxy.ts";
 
 /** Reads that have to come from memory: the session itself asks once in twenty seconds. */
 const READS = 50;
@@ -31,49 +21,6 @@ const WORLDS: readonly Makers[] = [
   ["etcd", "kvorum", "etcd"],
   ["etcd", "etcd", "kvorum"],
 ];
-
-/** Whose proxy is killed while it owns a key, and through whose that is written then. */
-const KILLED: readonly (readonly [killed: Maker, writing: Maker])[] = [
-  ["kvorum", "kvorum"],
-  ["kvorum", "etcd"],
-  ["etcd", "kvorum"],
-];
-
-/** A writer who waits for the key of an owner that was killed. */
-interface HeldUp {
-  readonly writer: RunningProxy;
-  /** How long after the owner's end he has written; undefined: his write has failed. */
-  readonly seconds: Promise<number | undefined>;
-}
-
-async function heldUp(the: LeasedMember, key: string, [killed, writing]: (typeof KILLED)[number]): Promise<HeldUp> {
-  const owner = await leasingProxy(the, killed);
-  await put(the.direct, key, "1");
-  await owned(the, owner, key);
-  owner.kill();
-  const beganMs = performance.now();
-  const writer = await leasingProxy(the, writing);
-  const write = writer.client.kv.put({ key: bytes(key), value: bytes("2") }, { timeoutMs: 90_000 });
-  return {
-    writer,
-    seconds: write.then(
-      () => (performance.now() - beganMs) / 1000,
-      () => undefined,
-    ),
-  };
-}
-
-/**
- * A lease takes a minute to end: all of these wait for theirs while the other tests run, and are asked about last. They
- * are before one member, each with a key and a prefix of its own.
- */
-const waiting = forAll(async () => {
-  const the = await leasedMember("kvorum");
-  const started = KILLED.map((makers, at) =>
-    heldUp({ ...the, prefix: `leasing${String(at)}/` }, `k${String(at)}`, makers),
-  );
-  return Promise.allSettled(started);
-});
 
 const putOp = (key: string, value: string) =>
   ({ request: { case: "requestPut", value: { key: bytes(key), value: bytes(value) } } }) as const;
@@ -200,16 +147,3 @@ test("the leasing keys are those of a namespace, if there is one", async () => {
     expect(await read(direct, "ns/k")).toBe(writer.address);
   }
 });
-
-test.each(KILLED.map(([killed, writing], at) => ({ killed, writing, at })))(
-  "a killed proxy of $killed holds up a writer through that of $writing for no longer than its lease",
-  async ({ at }) => {
-    const outcome = waiting()[at]!;
-    if (outcome.status === "rejected") throw outcome.reason;
-    const { writer, seconds } = outcome.value;
-    // A lease of sixty seconds that was renewed at most twenty ago; the rest is for a machine that has much to do.
-    expect(await seconds).toBeGreaterThan(30);
-    expect(await seconds).toBeLessThan(75);
-    expect(await read(writer.client, `k${String(at)}`)).toBe("2");
-  },
-);

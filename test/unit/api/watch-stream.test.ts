@@ -13,6 +13,7 @@ import { encodeWatchResponse } from "../../../server/proto/watch-codec.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { bytes, text } from "../../support/test-machine.ts";
 import { cpuMsOf } from "../../support/cpu-time.ts";
+import { timeLimit } from "../../support/time-limit.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -116,7 +117,7 @@ test("thousands of watchers that are cancelled with thousands of events unread h
     for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
   });
   // To look through the whole queue for each of them takes ten seconds.
-  expect(tookMs).toBeLessThan(500);
+  expect(tookMs).toBeLessThan(timeLimit(500));
   expect(tallies.pendingEvents).toBe(25);
   read();
   await new Promise(setImmediate);

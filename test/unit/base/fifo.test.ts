@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { Fifo } from "../../../server/base/fifo.ts";
-import { cpuMsOf } from "../../support/cpu-time.ts";
 
 test("what came first leaves first, also after others have left or were taken out", () => {
   const queue = new Fifo<{ readonly at: number }>();
@@ -17,14 +16,4 @@ test("what came first leaves first, also after others have left or were taken ou
     5000,
     undefined,
   ]);
-});
-
-test("a long one is emptied in no time", () => {
-  const queue = new Fifo<object>();
-  for (let at = 0; at < 200_000; at++) queue.push({});
-  const tookMs = cpuMsOf(() => {
-    while (queue.length > 0) queue.take();
-  });
-  // An array's `shift` needs a minute.
-  expect(tookMs).toBeLessThan(500);
 });

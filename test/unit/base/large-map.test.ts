@@ -1,8 +1,6 @@
 import { assert, property, array, constantFrom, tuple } from "fast-check";
 import { expect, test } from "vitest";
-import { IdMap } from "../../../server/base/id-map.ts";
 import { LargeMap } from "../../../server/base/large-map.ts";
-import { cpuMsOf } from "../../support/cpu-time.ts";
 
 const LONG = "a".repeat(16_384);
 const KEYS = Array.from({ length: 40 }, (_, at) => (at % 4 === 0 ? LONG : "") + String(at));
@@ -30,21 +28,4 @@ test("a map in parts holds what a plain one holds", () => {
       expect(new Set(large.values())).toEqual(new Set(plain.values()));
     }),
   );
-});
-
-/** CPU time to fill a map, in ms. */
-function costOf<K>(map: { set(key: K, value: true): unknown }, keys: readonly K[]): number {
-  return cpuMsOf(() => {
-    for (const key of keys) map.set(key, true);
-  });
-}
-
-test("long keys of one length do not collide, as they do in a plain map", () => {
-  const keys = Array.from({ length: 1000 }, (_, at) => Buffer.from(LONG + String(1000 + at)).toString("latin1"));
-  expect(costOf(new LargeMap(), keys)).toBeLessThan(costOf(new Map(), keys) / 2);
-});
-
-test("nor do ids that V8 takes for alike: it hashes the low 64 bits, and in a way that can be reversed", () => {
-  const ids = Array.from({ length: 20_000 }, (_, at) => BigInt(at) << 64n);
-  expect(costOf(new IdMap(), ids)).toBeLessThan(costOf(new Map(), ids) / 2);
 });

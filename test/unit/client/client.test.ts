@@ -7,6 +7,7 @@ import { pause } from "../../../server/timers/pause.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { fakeEtcd } from "../../support/fake-etcd.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
+import { timeLimit } from "../../support/time-limit.ts";
 
 vi.mock("../../../server/timers/pause.ts", { spy: true });
 
@@ -125,7 +126,7 @@ test("when nobody answers, the call ends at its deadline and says so", async () 
   const answer = client.kv.range({}, { timeoutMs: 400 });
   await expect(answer).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // Without a deadline of its own it would have ended after five seconds.
-  expect(performance.now() - startMs).toBeLessThan(4500);
+  expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
 });
 
 test("so it does when a pause between two attempts ends late, after the deadline", async () => {

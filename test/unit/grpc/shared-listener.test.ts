@@ -8,16 +8,6 @@ import { httpServers } from "../../../server/grpc/http-servers.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 
-async function listen(port: number, reusePort: boolean): Promise<SharedListener> {
-  const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };
-  const listener = new SharedListener(ignored, undefined);
-  await listener.listen({ host: "127.0.0.1", port, reusePort });
-  onTestFinished(() => {
-    listener.stopAccepting();
-  });
-  return listener;
-}
-
 test.each([
   ["POST / HTTP/1.1\r\n", "http1"],
   ["PRI * HTTP/2.0\r\n", "http2"],
@@ -39,12 +29,6 @@ test.each([
     await setTimeout(2);
   }
   expect(await served.promise).toMatch(new RegExp(`^${expected} ${text.slice(0, 1)}`));
-});
-
-test("two listeners share a port where both are told to, and not otherwise", async () => {
-  const shared = await listen(0, true);
-  expect((await listen(shared.port(), true)).port()).toBe(shared.port());
-  await expect(listen(shared.port(), false)).rejects.toThrow("EADDRINUSE: address already in use");
 });
 
 test("connections that speak at once are handed over in many turns", async () => {

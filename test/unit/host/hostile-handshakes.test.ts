@@ -1,4 +1,3 @@
-import { spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -10,7 +9,7 @@ import { connect, createSecureContext, createServer, type SecureContextOptions }
 import { describe, expect, onTestFinished, test } from "vitest";
 import { paceRecords } from "../../../server/host/pace-records.ts";
 import { readShown } from "../../../server/host/shown-certificates.ts";
-import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
+import { clientTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import {
   compressedKey,
   der,
@@ -20,6 +19,7 @@ import {
   ownCurveKey,
 } from "../../support/forged-certificates.ts";
 import { BROKEN_PURPOSES, party, quote, RELATIVE_CRL, rsaKey, type Party } from "../../support/forged-certificates.ts";
+import { carelessPort } from "../../support/careless-port.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { askTls, listenTls } from "../../support/tls-port.ts";
@@ -216,40 +216,14 @@ test.each([
   await expect.poll(() => rejections).toEqual(["tls: handshake is too long"]);
 });
 
-/** A port whose owner ignores errors; `ends` has the first one of each connection that was closed. */
-async function carelessPort(): Promise<{ readonly port: number; readonly ends: readonly string[] }> {
-  const tls = new ServerTls({ ...memberFiles(), trustedCaFile: undefined }, silentLogger);
-  const ends: string[] = [];
-  const server = createPlainServer((plain) => {
-    const socket = tls.accept(plain, [], () => Promise.resolve()).resume();
-    socket.once("secure", () => socket.write("hello"));
-    socket.once("error", ({ message }: Error) => socket.once("close", () => ends.push(message)));
-  });
-  return { port: await portOf(server), ends };
-}
-
 test("a bad record ends its connection", async () => {
-  const { port, ends } = await carelessPort();
+  const { port, ends } = await carelessPort({ ...memberFiles(), trustedCaFile: undefined });
   const far = connectPlain(port, "127.0.0.1").on("error", () => undefined);
   const way = await portOf(createPlainServer((near) => near.pipe(far, { end: false }).pipe(near)));
   const client = caller({})({ port: way, host: "127.0.0.1" }).on("error", () => undefined);
   await once(client, "data");
   far.write(Buffer.alloc(100));
   await expect.poll(() => ends).toHaveLength(1);
-});
-
-test("a flood of key updates ends its connection", async () => {
-  const { port, ends } = await carelessPort();
-  const client = spawn("openssl", ["s_client", "-connect", `127.0.0.1:${String(port)}`], {
-    stdio: ["pipe", "ignore", "ignore"],
-  });
-  client.stdin.on("error", () => undefined);
-  const typing = setInterval(() => client.stdin.write("k\n"), 5);
-  onTestFinished(() => {
-    clearInterval(typing);
-    client.kill();
-  });
-  await expect.poll(() => ends).toEqual(["tls: too many non-advancing records"]);
 });
 
 test("a key that can be factored opens nothing, whoever vouches for it", async () => {

@@ -29,12 +29,6 @@ test("a file in no folder cannot be written", () => {
   expect(() => new LogFile(join(tempFolder(), "no/etcd.log"))).toThrow("ENOENT");
 });
 
-test("lines that a full disk does not take are lost, and nobody is told", () => {
-  const file = open("/dev/full");
-  file.write("first\n");
-  file.write("second\n");
-});
-
 test("a log whose folder is gone goes on once it is there again, and is written to no other file meanwhile", () => {
   const folder = tempFolder();
   const path = join(folder, "log/etcd.log");

@@ -55,12 +55,12 @@ test("a folder that cannot be made says why", async () => {
 test("names are listed in order, renamed, removed with all that is in them", async () => {
   const folder = tempFolder();
   await nodeDisk.makeFolder(join(folder, "a/b"));
-  await (await nodeDisk.open(join(folder, "a/B"), "create")).close();
+  await (await nodeDisk.open(join(folder, "a/C"), "create")).close();
   await nodeDisk.syncFolder(join(folder, "a"));
-  expect(await nodeDisk.list(join(folder, "a"))).toEqual(["B", "b"]);
+  expect(await nodeDisk.list(join(folder, "a"))).toEqual(["C", "b"]);
   await nodeDisk.rename(join(folder, "a"), join(folder, "c"));
   expect(await nodeDisk.exists(join(folder, "a"))).toBe(false);
-  expect(await nodeDisk.exists(join(folder, "c/B"))).toBe(true);
+  expect(await nodeDisk.exists(join(folder, "c/C"))).toBe(true);
   await nodeDisk.remove(join(folder, "c"));
   await nodeDisk.remove(join(folder, "c"));
   await expect(nodeDisk.list(join(folder, "c"))).rejects.toThrow(/^list .*\/c: ENOENT/);

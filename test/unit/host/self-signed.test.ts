@@ -1,11 +1,7 @@
-import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { readFileSync, rmSync, statSync } from "node:fs";
-import { createServer } from "node:https";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { promisify } from "node:util";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { selfSigned } from "../../../server/host/self-signed.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
@@ -14,8 +10,6 @@ import { clientTls } from "../../../server/host/tls-files.ts";
 import { serverOptions } from "../../support/tls-port.ts";
 import { connectedPair, heartbeat, silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-
-const curl = promisify(execFile);
 
 function make(folder: string, validityYears = 1) {
   return selfSigned({
@@ -53,18 +47,6 @@ test("a certificate that is there is used again; a key alone is not", async () =
 
 test("a validity of no years is refused", async () => {
   await expect(make(tempFolder(), 0)).rejects.toThrow("greater than 0");
-});
-
-test("curl trusts it when it is told to, and not otherwise", async () => {
-  const files = await make(tempFolder());
-  const server = createServer(serverOptions(files), (_request, response) => response.end("hello"));
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => void server.close());
-  const url = `https://127.0.0.1:${String((server.address() as AddressInfo).port)}/`;
-  const base = ["--silent", "--show-error", "--max-time", "60"];
-  expect((await curl("curl", [...base, "--cacert", files.certFile, url])).stdout).toBe("hello");
-  expect((await curl("curl", [...base, "--insecure", url])).stdout).toBe("hello");
-  await expect(curl("curl", [...base, url])).rejects.toThrow();
 });
 
 test("members with certificates of their own making talk to each other unverified", async () => {

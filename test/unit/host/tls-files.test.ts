@@ -1,9 +1,7 @@
-import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
-import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls-files.ts";
 import { TlsFileError } from "../../../server/host/tls-material.ts";
@@ -11,8 +9,6 @@ import { TestAuthority, type CertificateFiles } from "../../support/certificates
 import { silentLogger } from "../../support/peer-member.ts";
 import { askTls, listenTls } from "../../support/tls-port.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-
-const curl = promisify(execFile);
 
 async function chain(): Promise<{ folder: string; authority: TestAuthority; server: CertificateFiles }> {
   const folder = tempFolder();
@@ -154,15 +150,4 @@ test.each<
   const files = pick({ ...server, empty, other: await authority.issue("other", []) });
   expect(() => new ServerTls(files, silentLogger)).toThrow(TlsFileError);
   expect(() => new ServerTls(files, silentLogger)).toThrow(words);
-});
-
-test("curl is served with a client certificate and refused without", async () => {
-  const { authority, server } = await chain();
-  const { port } = await listenTls({ ...server, trustedCaFile: authority.caFile, clientCertAuth: true });
-  const own = await authority.issue("client", []);
-  const url = `https://127.0.0.1:${String(port)}/`;
-  const base = ["--silent", "--show-error", "--http1.1", "--max-time", "5", "--cacert", authority.caFile];
-  const { stdout } = await curl("curl", [...base, "--cert", own.certFile, "--key", own.keyFile, url]);
-  expect(stdout).toBe("hello");
-  await expect(curl("curl", [...base, url])).rejects.toThrow();
 });

@@ -106,7 +106,9 @@ describe("before it serves, a member", () => {
     ["whose peer has hashed up to another revision", [(r) => ({ ...hash(r, 6), hashRevision: r - 1 })]],
     ["that is alone", []],
   ])("%s goes on", async (_, peers) => {
-    await setUp([[20, 5]], peers).check.beforeServing();
+    const { check, asked, proposed } = setUp([[20, 5]], peers);
+    await expect(check.beforeServing()).resolves.toBeUndefined();
+    expect([asked.length, proposed]).toEqual([peers.length, []]);
   });
 
   test("whose peer has other data refuses, and names it", async () => {

@@ -1,8 +1,12 @@
-import { expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { roomInTurn } from "../../../server/rpc/room-in-turn.ts";
 
+let nowMs = 0;
+beforeEach(() => void vi.spyOn(performance, "now").mockImplementation(() => nowMs));
+afterEach(() => void vi.restoreAllMocks());
+
 function work(ms: number): void {
-  for (const endMs = performance.now() + ms; performance.now() < endMs;);
+  nowMs += ms;
 }
 
 test("dear requests that come at once have a turn each", async () => {
@@ -32,5 +36,5 @@ test("cheap ones share a turn, and all have theirs in order", async () => {
   setImmediate(count);
   await Promise.all(Array.from({ length: 160 }, (_, at) => roomInTurn().then(() => order.push(at))));
   expect(order).toEqual(Array.from({ length: 160 }, (_, at) => at));
-  expect(turns).toBeLessThan(80);
+  expect(turns).toBeLessThanOrEqual(11);
 });

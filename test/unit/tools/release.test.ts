@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -86,7 +85,10 @@ test("one file holds every definition", () => {
 test("the checksums are what sha256sum prints", () => {
   const cwd = tempFolder();
   for (const name of ["a", "b"]) writeFileSync(join(cwd, name), name);
-  expect(checksums(cwd)).toBe(execFileSync("sha256sum", ["a", "b"], { cwd, encoding: "utf8" }));
+  expect(checksums(cwd)).toBe(
+    "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb  a\n" +
+      "3e23e8160039594a33894f6564e1b1348bbd7a0088d42c4acb73eeaed59c009d  b\n",
+  );
 });
 
 test("the base is pinned to what its tag means now, also when it was pinned before", () => {

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { notifyReady } from "../../../server/host/notify-ready.ts";
 import type { Logger } from "../../../server/ports/logger.ts";
-import { hasServiceManager, serviceManager } from "../../support/service-manager.ts";
+import { serviceManager } from "../../support/service-manager.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 function collectingLogger() {
@@ -12,7 +12,7 @@ function collectingLogger() {
   return { lines, logger };
 }
 
-test.runIf(hasServiceManager).each([
+test.each([
   ["in the file system", () => join(tempFolder(), "notify")],
   ["with an abstract name", () => `@kvorum-test-${String(process.pid)}`],
 ])("a service manager that listens %s is told once, and no child can speak for the member", async (_where, place) => {

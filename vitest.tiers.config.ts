@@ -1,10 +1,9 @@
 import { defineConfig } from "vitest/config";
 
-/** Against real etcd and its tools: two files at a time, since each starts servers of its own and then mostly waits. */
+/** The tests beyond `npm test`; a path selects a tier. Two files run at a time, since each starts servers and then mostly waits. */
 export default defineConfig({
   test: {
-    include: ["test/conformance/**/*.test.ts"],
-    exclude: ["test/conformance/raft-vectors/**"],
+    include: ["test/{tidy,integration,conformance,timed,package}/**/*.test.ts"],
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },

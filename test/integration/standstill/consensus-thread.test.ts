@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+import { timeLimit } from "../../support/time-limit.ts";
 
 const GATE = "--feature-gates=ConsensusThread=true";
 
@@ -52,10 +53,10 @@ test("one that stands still for longer hands over, and the others go on meanwhil
           () => true,
           () => false,
         ),
-      { timeout: 5000 },
+      { timeout: 60_000 },
     )
     .toBe(true);
-  expect(performance.now() - startMs).toBeLessThan(1900);
+  expect(performance.now() - startMs).toBeLessThan(timeLimit(1900));
   await leader.client.put("back", "", 10_000);
   expect(leader.lastLog(100)).toContain("hands over");
 });

@@ -29,9 +29,9 @@ test("every file is named in kebab-case and after what it holds", () => {
 
 test("nothing is left to do without saying where, and no test is skipped", () => {
   const marks = /\b(TODO|FIXME|XXX)\b/;
-  const skips = /\b(it|test|describe)\.(skip|todo|only)\(/;
+  const skips = /\b(it|test|describe)\.(skip|todo|only|runIf|skipIf)\(/;
   const found = files.filter((path) => {
-    if (path === "test/unit/tidy.test.ts") return false;
+    if (path === "test/tidy/tidy.test.ts") return false;
     const text = readFileSync(path, "utf8");
     return marks.test(text) || (path.startsWith("test/") && skips.test(text));
   });
@@ -59,5 +59,15 @@ test("keys and ids that clients choose are in no plain Map or Set of a member: t
   const found = product.filter(
     (path) => !exempt.test(path) && /new (?:Map|Set)<(?:ByteString|LeaseId)\b/.test(readFileSync(path, "utf8")),
   );
+  expect(found).toEqual([]);
+});
+
+test("the first tier needs Node alone: no /proc, no /dev/full, and no program but Node", () => {
+  const linuxOnly = /["'`]\/(proc\/|dev\/full)|reusePort: true \}\)/;
+  const program = /(?<![.\w])(spawn|spawnSync|execFile|execFileSync|execSync)\(\s*["'`]|\(\s*"(curl|openssl|git|go)",/;
+  const helper = /support\/(open-files|process-stats|service-manager|etcd-binaries|s3-gateway|bare-api-server)\.ts/;
+  const found = files
+    .filter((path) => /^test\/(unit|simulation)\//.test(path))
+    .filter((path) => [linuxOnly, program, helper].some((pattern) => pattern.test(readFileSync(path, "utf8"))));
   expect(found).toEqual([]);
 });

@@ -1,8 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { SERVER_FOLDER } from "../../../tools/bundle.ts";
-import { NODE_FLAGS } from "../../../tools/launcher.ts";
+import { NODE_FLAGS, SERVER_FOLDER } from "../../../tools/launcher.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 test("all that the built etcd loads for a member has bytecode that V8 takes", () => {

@@ -5,9 +5,10 @@ import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { details } from "../../support/etcd-client.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+import { timeLimit } from "../../support/time-limit.ts";
 
 /** An election takes one second at least, and a request that is lost ends after seven. */
-const SOON_MS = 2000;
+const SOON_MS = timeLimit(2000);
 const CALL_TIMEOUT_MS = 12_000;
 /** Whoever is connected for less does not count when a removal is judged (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;

@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../../support/free-ports.ts";
-import { hasServiceManager, serviceManager } from "../../support/service-manager.ts";
+import { serviceManager } from "../../support/service-manager.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const MAIN = join(import.meta.dirname, "../../../server/cli/etcd-main.ts");
@@ -97,7 +97,7 @@ describe("a member", () => {
     expect(await statusOf("/health", port)).toBe(200);
   });
 
-  test.runIf(hasServiceManager)("tells systemd that it is ready when it serves", async () => {
+  test("tells systemd that it is ready when it serves", async () => {
     const address = join(tempFolder(), "notify");
     const heard = await serviceManager(address);
     const [client = 0, peer = 0] = await freePorts(2);

@@ -1,0 +1,110 @@
+import { spawn, spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { Client } from "../../../server/client/client.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { TestAuthority } from "../../support/certificates.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+const KVORUM = join(repositoryRoot, "dist/bin/kvorum");
+
+function kvorum(args: readonly string[], { input = "", env = {} } = {}) {
+  const { status, stdout, stderr } = spawnSync(KVORUM, args, {
+    input,
+    env: { ...process.env, ...env },
+    encoding: "utf8",
+  });
+  return status === 0 ? stdout : `exit ${String(status)}: ${stdout}${stderr}`;
+}
+
+/** One member, started with `kvorum etcd`. */
+async function member(scheme = "http", ...flags: readonly string[]) {
+  const [client, peer] = await freePorts(2);
+  const url = `${scheme}://127.0.0.1:${String(client)}`;
+  const urls = [
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=http://127.0.0.1:${String(peer)}`,
+  ];
+  const child = spawn(KVORUM, ["etcd", `--data-dir=${tempFolder()}`, "--bcrypt-cost=4", ...urls, ...flags]);
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let log = "";
+  child.stderr.on("data", (data) => (log += String(data)));
+  await expect.poll(() => log).toContain("ready to serve client requests");
+  return url;
+}
+
+test("put, get and del print what etcdctl prints", async () => {
+  const url = await member();
+  const env = { ETCDCTL_ENDPOINTS: url };
+  expect(kvorum(["--endpoints", url, "put", "a/1", "one"])).toBe("OK\n");
+  expect(kvorum(["put", "a/2", `--endpoints=${url}`], { input: "from\nstdin" })).toBe("OK\n");
+  expect(kvorum(["put", "--", "ü", "--dash"], { env })).toBe("OK\n");
+  expect(kvorum(["get", "a/1"], { env })).toBe("a/1\none\n");
+  expect(kvorum(["get", "a/"], { env })).toBe("");
+  expect(kvorum(["get", "--prefix", ""], { env })).toBe("a/1\none\na/2\nfrom\nstdin\nü\n--dash\n");
+  expect(kvorum(["put", "a/1"], { env })).toMatch(/^exit 128: .*needs a value/);
+  expect(kvorum(["del", "a/", "--prefix"], { env })).toBe("2\n");
+  expect(kvorum(["get", "--prefix", ""], { env })).toBe("ü\n--dash\n");
+});
+
+test("watch prints each event under a prefix", async () => {
+  const env = { ETCDCTL_ENDPOINTS: await member() };
+  const watch = spawn(KVORUM, ["watch", "--prefix", "w/"], { env: { ...process.env, ...env } });
+  onTestFinished(() => void watch.kill());
+  let output = "";
+  watch.stdout.on("data", (data) => (output += String(data)));
+  await expect.poll(() => kvorum(["put", "w/1", "x"], { env }) && output).toContain("PUT\nw/1\nx\n");
+  kvorum(["put", "other", "x"], { env });
+  kvorum(["del", "w/1"], { env });
+  await expect.poll(() => output).toMatch(/^(PUT\nw\/1\nx\n)+DELETE\nw\/1\n\n$/);
+});
+
+test("status lists the endpoints that respond, and fails for one that does not", async () => {
+  const [url, [closed]] = [await member(), await freePorts(1)];
+  const output = kvorum(["status", `--endpoints=${url},127.0.0.1:${String(closed)}`]);
+  expect(output).toMatch(new RegExp(`^exit 1: ENDPOINT .*\n${url} +[0-9a-f]+ +leader +3\\.7`));
+  expect(output).toMatch(new RegExp(`Error: 127.0.0.1:${String(closed)}: .*ECONNREFUSED.*\n.*kvorum dev`));
+});
+
+test("the TLS and user flags are etcdctl's", async () => {
+  const authority = await TestAuthority.make(tempFolder(), "ca");
+  const [server, own] = [await authority.issue("server", ["127.0.0.1"]), await authority.issue("nobody", [])];
+  const url = await member(
+    "https",
+    `--cert-file=${server.certFile}`,
+    `--key-file=${server.keyFile}`,
+    `--trusted-ca-file=${authority.caFile}`,
+  );
+  const tls = { ca: readFileSync(authority.caFile), cert: readFileSync(own.certFile), key: readFileSync(own.keyFile) };
+  const client = new Client({ endpoints: [url], tls });
+  onTestFinished(() => client.close());
+  await client.auth.userAdd({ name: "root", password: "se:cret" });
+  await client.auth.userGrantRole({ user: "root", role: "root" });
+  await client.auth.authEnable({});
+  const env = { ETCDCTL_ENDPOINTS: url.replace("https://", ""), ETCDCTL_CERT: own.certFile, ETCDCTL_KEY: own.keyFile };
+  const ca = `--cacert=${authority.caFile}`;
+  expect(kvorum(["put", "k", "v", ca, "--user=root:se:cret"], { env })).toBe("OK\n");
+  expect(kvorum(["get", "--insecure-skip-tls-verify", "k", "--user=root", "--password=se:cret"], { env })).toBe(
+    "k\nv\n",
+  );
+  expect(kvorum(["watch", "k", ca, "--user=root:wrong"], { env })).toMatch(/^exit 1: .*authentication failed/);
+  expect(kvorum(["get", "k", "--insecure-skip-tls-verify=false"], { env })).toMatch(/^exit 1: .*--cacert/s);
+  expect(kvorum(["get", "k", ca, `--key=${server.keyFile}`], { env })).toMatch(/^exit 128: .*is not the key of/);
+});
+
+test.each([
+  [["get", "k", "--endpoints=localhost"], "is not HOST:PORT"],
+  [["get", "k", "--cacert=/nowhere"], "--cacert: ENOENT"],
+  [["get", "k", "--cacert=package.json"], "holds no certificate"],
+  [["get", "k", "--cert=c"], "needs both --cert and --key"],
+  [["get", "k", "--user=root"], "needs a password"],
+  [["get", "from", "to"], "requires exactly one argument"],
+  [["put", "k", "two", "words"], "quote a value"],
+  [["dev", "--members=0"], "--members takes a number from 1 to 9"],
+  [["demo", "--context="], "needs the name of a context"],
+])("kvorum %j is refused with the cause", (args, cause) => {
+  expect(kvorum(args)).toMatch(new RegExp(`^exit \\d+: \\s*Error: .*${cause}`));
+});

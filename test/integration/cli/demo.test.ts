@@ -1,0 +1,49 @@
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { standInPrograms } from "../../support/stand-in-programs.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+/** The demo as far as Helm, which fails. Always `--on kind`: a real cluster on this machine is not to be touched. */
+function demo(cache: string, scripts: Readonly<Record<string, string>>, ...args: readonly string[]): string {
+  const helm = 'echo "helm got $1 and $KUBECONFIG"; exit 1';
+  const env = {
+    PATH: standInPrograms({ kind: "", docker: "", kubectl: "", helm, ...scripts }),
+    XDG_CACHE_HOME: cache,
+  };
+  const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--on=kind", ...args], {
+    env,
+    encoding: "utf8",
+  });
+  return stdout + stderr;
+}
+
+test("a cluster in kind has a kubeconfig of its own, gets the image, serves the next run too, and is deleted", () => {
+  const cache = tempFolder();
+  const first = demo(cache, {});
+  expect(first.match(/(?<=^\$ )\w+ \w+/gm)).toEqual([
+    "kind create",
+    "export KUBECONFIG",
+    "docker build",
+    "kind load",
+    "kubectl apply",
+    "helm upgrade",
+  ]);
+  expect(first).toContain(`helm got --kube-context=kind-kvorum-demo and ${cache}/kvorum/kind-kubeconfig`);
+  expect(demo(cache, { kind: "echo kvorum-demo" })).toContain("$ kind export kubeconfig");
+  expect(demo(cache, {}, "--down")).toContain("$ kind delete cluster --name=kvorum-demo");
+  expect(demo(cache, {}, "--down")).toContain("no cluster in kind");
+});
+
+test("Docker's client without an engine is not enough", () => {
+  expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("no Docker engine answers");
+});
+
+test("in a Kubernetes of one's own the demo's end takes neither operator nor definitions from other clusters", () => {
+  const kubectl = '[ "$2" != get ] || echo etcdcluster.kvorum.io/production';
+  const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--down", "--context=mine"], {
+    env: { PATH: standInPrograms({ kubectl, helm: "" }) },
+    encoding: "utf8",
+  });
+  expect(stdout.match(/(?<=^\$ ).*/gm)).toEqual(["kubectl delete kvorum --all --namespace=kvorum-demo --timeout=5m"]);
+  expect(stderr).toContain("other namespaces have\netcdcluster.kvorum.io/production");
+});

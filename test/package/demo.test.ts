@@ -1,0 +1,14 @@
+import { expect, test } from "vitest";
+import { packedKvorum, projectWith, typed } from "../support/installed-kvorum.ts";
+
+test("an installed package runs the demo on this machine, and removes it", { timeout: 3_600_000 }, async () => {
+  const { folder } = await projectWith(await packedKvorum());
+  try {
+    const { stdout } = await typed("npx kvorum demo --on machine", folder);
+    expect(stdout).toContain("5 of 5 keys are equal");
+    const look = /^Look around:\n(.*)/m.exec(stdout)![1]!;
+    expect((await typed(look, "/")).stdout).toContain("etcdcluster.kvorum.io/copy");
+  } finally {
+    expect((await typed("npx kvorum demo --down --on machine", folder)).stdout).toContain("the cluster is gone");
+  }
+});

@@ -1,0 +1,37 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { NODE_VERSION } from "../../tools/pinned-node.ts";
+import { expectDevToWork, packedKvorum, projectWith, typed } from "../support/installed-kvorum.ts";
+
+test("the tarball installs outside the checkout, and its commands run on the pinned Node", async () => {
+  // Without install scripts, the first command has to fetch Node.
+  const { folder, warnings } = await projectWith(await packedKvorum(), "--ignore-scripts");
+  const output = async (line: string) => (await typed(line, folder)).stdout;
+  const installed = join(folder, "node_modules/kvorum");
+  expect(warnings).not.toContain("EBADENGINE");
+
+  expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kvorum", "kvorum-operator"]);
+  expect(await output("npm run --silent which")).toBe(await output("command -v node"));
+
+  const held = ["charts/kvorum/Chart.yaml", "charts/kvorum/examples/cluster.yaml", "crds/kvorum.io_etcdclusters.yaml"];
+  expect([...held, "test", "server", "operator"].filter((path) => existsSync(join(installed, path)))).toEqual(held);
+
+  const version = await output("npx kvorum etcd --version");
+  expect(version).toContain(`Node.js v${NODE_VERSION}`);
+  expect(await output("node_modules/kvorum/dist/bin/etcd --version")).toBe(version);
+  expect(await output("npx kvorum etcdutl version")).toContain("etcdutl version: 3.7");
+  expect(await output("npx kvorum-operator --help")).toContain("Usage: kvorum-operator");
+  expect(await output("npx kvorum demo --help")).toContain("Usage: kvorum demo");
+  await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
+
+  // A Kubernetes that cannot be given an image is refused after the image's files are gathered.
+  const fakes = "mkdir fakes; touch fakes/kubectl fakes/helm; PATH=$PWD/fakes:$PATH XDG_CACHE_HOME=$PWD/cache";
+  await expect(output(`${fakes} node_modules/.bin/kvorum demo --context far`)).rejects.toThrow(
+    "docker build --tag REF",
+  );
+  const context = join(folder, "cache/kvorum/demo-image");
+  expect(readFileSync(join(context, "dist/bin/etcd"), "utf8")).toMatch(/^#!\/usr\/bin\/env -S node /);
+  const inImage = await typed(`'${process.execPath}' dist/lib/server/start-etcd.js --version`, context);
+  expect(inImage.stdout).toBe(version);
+}, 900_000);

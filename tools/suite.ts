@@ -1,0 +1,12 @@
+import { SUITES, suite, testFiles } from "./suites.ts";
+
+/** `npm run suite -- NAME [ARGS]`: one suite with arguments of your own. `files` runs test files of the longer tiers. */
+const [name = "", ...args] = process.argv.slice(2);
+if (name !== "files" && !Object.hasOwn(SUITES, name)) {
+  console.error(
+    `Usage: npm run suite -- NAME [ARGS]\n       npm run suite -- files PATH…\n\nSuites: ${Object.keys(SUITES).join(", ")}`,
+  );
+  process.exit(name === "" || name === "--help" ? 0 : 1);
+}
+const command = name === "files" ? testFiles(...args) : suite(name as keyof typeof SUITES, ...args);
+process.execve?.("/usr/bin/env", ["env", ...command], process.env);

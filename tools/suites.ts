@@ -1,0 +1,40 @@
+/** The programs that `npm run suite -- NAME [ARGS]` runs. Most explain themselves with `--help`. */
+export const SUITES = {
+  backup: "test/integration/backup.ts",
+  "catch-up": "test/integration/catch-up.ts",
+  chart: "test/integration/chart.ts",
+  clients: "test/conformance/clients/run.ts",
+  conformance: "tools/conformance.ts",
+  "control-plane": "test/integration/control-plane.ts",
+  cost: "test/integration/cost.ts",
+  crash: "test/integration/crash.ts",
+  "crd-validation": "test/integration/crd-validation.ts",
+  e2e: "test/e2e/run.ts",
+  "event-loop": "test/integration/event-loop.ts",
+  explore: "test/simulation/operator/explore.ts",
+  "full-disk": "test/integration/full-disk.ts",
+  fuzz: "test/integration/fuzz.ts",
+  heartbeats: "test/integration/heartbeats.ts",
+  "kubernetes-smoke": "tools/kubernetes/smoke.ts",
+  "list-times": "test/integration/list-times.ts",
+  membership: "test/integration/membership.ts",
+  mixin: "test/integration/mixin.ts",
+  "operator-idle": "test/integration/operator-idle.ts",
+  permits: "test/integration/permits.ts",
+  "pin-base": "tools/pin-base.ts",
+  "restart-loop": "test/integration/restart-loop.ts",
+  robustness: "tools/robustness.ts",
+  sbom: "tools/sbom.ts",
+  sim: "tools/sim.ts",
+  standstills: "test/integration/standstills.ts",
+} as const;
+
+/** The command of a suite. */
+export function suite(name: keyof typeof SUITES, ...args: readonly string[]): readonly string[] {
+  return ["node", SUITES[name], ...args];
+}
+
+/** The command that runs the test files beyond `npm test` whose paths contain one of the filters. */
+export function testFiles(...filters: readonly string[]): readonly string[] {
+  return ["vitest", "run", "--config", "vitest.tiers.config.ts", "--reporter=default", ...filters];
+}

@@ -1,0 +1,17 @@
+import { runSteps } from "./steps.ts";
+import { TIERS } from "./tiers.ts";
+
+/** `node tools/tier.ts TIER [STEP…]`: runs a tier, or only the named steps after a build. */
+const [tier = "", ...names] = process.argv.slice(2);
+const steps = TIERS[tier];
+if (steps === undefined) throw new Error(`name a tier: ${Object.keys(TIERS).join(", ")}`);
+
+const unknown = names.find((name) => !steps.some((step) => step.name === name));
+if (unknown === undefined) {
+  await runSteps(steps.filter(({ name }) => names.length === 0 || name === "build" || names.includes(name)));
+} else {
+  const isHelp = unknown === "--help" || unknown === "--list";
+  if (!isHelp) console.error(`There is no step "${unknown}". These are the steps:`);
+  console.log(steps.map(({ name, command }) => `${name.padEnd(22)}${command.join(" ")}`).join("\n"));
+  process.exitCode = isHelp ? 0 : 1;
+}

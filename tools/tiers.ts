@@ -1,0 +1,102 @@
+import type { Step } from "./steps.ts";
+import { suite, testFiles } from "./suites.ts";
+
+const build: Step = { name: "build", command: ["node", "tools/set-up.js", "--build"], isSetUp: true };
+const programs: Step = { name: "programs", command: ["node", "tools/programs.ts"], isSetUp: true };
+
+/** Needs Linux and a few common programs, but no root and no Go. */
+const integration: readonly Step[] = [
+  build,
+  { name: "processes", command: testFiles("test/integration/") },
+  { name: "package", command: testFiles("test/package/tarball") },
+  { name: "permits", command: suite("permits") },
+  { name: "crash-short", command: suite("crash", "--kills", "12") },
+  { name: "membership-untimed", command: suite("membership", "--gap-ms", "Infinity") },
+  { name: "catch-up-short", command: suite("catch-up", "--keys", "20000", "--rounds", "0", "--shared-machine") },
+  { name: "fuzz-short", command: suite("fuzz", "--cases", "10000") },
+];
+
+/** Runs beside real etcd and real API servers, which it downloads or builds. */
+const compat: readonly Step[] = [
+  build,
+  programs,
+  { name: "beside-etcd", command: testFiles("test/conformance/") },
+  { name: "crd-validation", command: suite("crd-validation") },
+  { name: "chart", command: suite("chart") },
+  { name: "etcd-common", command: suite("conformance") },
+];
+
+/** Needs Linux and root for a throwaway Kubernetes. */
+const e2e: readonly Step[] = [
+  build,
+  programs,
+  { name: "kubernetes-smoke", command: suite("kubernetes-smoke") },
+  { name: "scenarios-short", command: suite("e2e") },
+  {
+    name: "control-plane-short",
+    command: suite("control-plane", "--minutes", "2", "--deployments", "10", "--rounds", "4"),
+  },
+];
+
+/** `.ci/run`. No step judges real time, so none is retried. */
+const ci: readonly Step[] = [
+  { name: "unit", command: ["npm", "test", "--silent", "--", "--reporter=default"] },
+  { name: "check", command: ["npm", "run", "--silent", "check"] },
+  ...new Set([...integration, ...compat, ...e2e]),
+];
+
+const withEnv = (setting: string, command: readonly string[]): readonly string[] => ["env", setting, ...command];
+
+/** Everything in its long form, and every test that judges real time. */
+const verify: readonly Step[] = [
+  ...ci,
+  { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "consensus-thread")) },
+  {
+    name: "timed-unit",
+    command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch-stream", "client/client.test"]),
+  },
+  { name: "package-installs", command: testFiles("test/package/other-installs") },
+  { name: "sim", command: suite("sim", "--seeds", "2000") },
+  { name: "robustness", command: suite("robustness", "--rounds", "3") },
+  { name: "crash", command: suite("crash", "--kills", "200") },
+  { name: "standstills", command: suite("standstills") },
+  { name: "membership", command: suite("membership") },
+  { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
+  { name: "restart-loop", command: suite("restart-loop") },
+  { name: "event-loop", command: suite("event-loop") },
+  { name: "heartbeats-thread", command: suite("heartbeats", "--thread") },
+  { name: "heartbeats", command: suite("heartbeats", "--late-ms", "120") },
+  { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
+  { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },
+  { name: "etcd-e2e-3.7", command: suite("conformance", "--suite", "e2e-3.7") },
+  { name: "clients", command: suite("clients") },
+  { name: "mixin", command: suite("mixin") },
+  { name: "fuzz", command: suite("fuzz") },
+  { name: "hang-ups", command: withEnv("KVORUM_HANG_UPS=all", testFiles("hang-ups")) },
+  { name: "same-history", command: withEnv("KVORUM_HISTORY=all", testFiles("same-history")) },
+  { name: "client-examples", command: withEnv("KVORUM_EXAMPLES=all", testFiles("client-package")) },
+  {
+    name: "connection-threads",
+    command: withEnv("KVORUM_TEST_FLAGS=--connection-threads=2", testFiles("test/integration/", "test/conformance/")),
+  },
+  { name: "applications-1.34", command: withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")) },
+  { name: "cost", command: suite("cost") },
+  { name: "control-plane", command: suite("control-plane") },
+  { name: "list-times", command: suite("list-times") },
+  { name: "backup", command: suite("backup") },
+  { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
+  { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
+  {
+    name: "recovery-explored",
+    command: suite("explore", "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
+  },
+  { name: "operator-idle", command: suite("operator-idle") },
+  { name: "scenarios", command: suite("e2e", "--all", "--judge-time") },
+  { name: "scenarios-plain", command: suite("e2e", "--all", "--plain", "--judge-time") },
+  { name: "demo", command: testFiles("test/package/demo") },
+  { name: "full-disk", command: suite("full-disk") },
+  { name: "bench", command: ["node", "test/bench/bench.ts"] },
+];
+
+/** The steps of each tier. */
+export const TIERS: Readonly<Record<string, readonly Step[]>> = { integration, compat, e2e, ci, verify };
