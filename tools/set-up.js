@@ -3,23 +3,37 @@
 //
 //   node tools/set-up.js             installs the dependencies if any is missing
 //   node tools/set-up.js --build     also builds, if a source is newer than dist/
-//   node tools/set-up.js --rebuild   also builds
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync, unlinkSync } from "node:fs";
+import { basename, delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 // `npm install --global` from a git URL passes its settings on. They are not meant for the installation in this folder.
 const OWN_FOLDER = ["--global=false", "--location=project", `--prefix=${root}`, "--dry-run=false"];
 
+undoLinkToTemporaryClone();
 if (lacksDependencies()) {
   console.error("installing the dependencies (npm ci)");
   run("npm", "ci", ...OWN_FOLDER, "--include=dev", "--include=optional", "--ignore-scripts", "--no-audit", "--no-fund");
 }
-if (process.argv.includes("--rebuild") || (process.argv.includes("--build") && isBuildStale())) {
+if (process.argv.includes("--build") && isBuildStale()) {
   console.error("building Kvorum");
   run("node", "tools/build.ts", "--no-check");
+}
+
+/**
+ * Works around a fault of `npm install --global GIT-URL`. npm prepares its temporary clone with a second `npm install`, which
+ * inherits --global and so links the clone into the global folder. The first npm then unpacks the package through that link
+ * and deletes the clone. It runs `prepare` once more before it unpacks, which is the moment to put an empty folder back.
+ */
+function undoLinkToTemporaryClone() {
+  const { npm_config_global_prefix: prefix, npm_package_name: name, _PACOTE_NO_PREPARE_: isSecondNpm } = process.env;
+  if (!prefix || !name || isSecondNpm || !basename(root).startsWith("git-clone")) return;
+  const installed = join(prefix, "lib/node_modules", name);
+  if (!existsSync(installed) || realpathSync(installed) !== realpathSync(root)) return;
+  unlinkSync(installed);
+  mkdirSync(installed);
 }
 
 /** @returns {boolean} */
@@ -32,12 +46,20 @@ function lacksDependencies() {
 
 /** @returns {boolean} */
 function isBuildStale() {
-  const builtMs = statSync(join(root, "dist/bin/kvorum"), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  return ["server", "operator", "tools"].some((folder) =>
-    readdirSync(join(root, folder), { recursive: true }).some(
-      (file) => statSync(join(root, folder, file)).mtimeMs > builtMs,
-    ),
+  // A build with --no-packages or --no-shell lacks one of these files.
+  const builtMs = Math.min(modifiedMs("dist/packages/client/package.json"), modifiedMs("dist/lib/tools/demo.js"));
+  const sources = ["server", "operator", "tools"].flatMap((folder) =>
+    ["", ...readdirSync(join(root, folder), { recursive: true })].map((file) => join(folder, file)),
   );
+  return [...sources, "package-lock.json"].some((path) => modifiedMs(path) > builtMs);
+}
+
+/**
+ * @param {string} path relative to the checkout
+ * @returns {number} 0 if it does not exist
+ */
+function modifiedMs(path) {
+  return statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
 /**
