@@ -22,7 +22,7 @@ const compat: readonly Step[] = [
   programs,
   { name: "beside-etcd", command: testFiles("test/conformance/") },
   { name: "crd-validation", command: suite("crd-validation") },
-  { name: "chart", command: suite("chart") },
+  { name: "chart", command: suite("every-kubernetes") },
   { name: "etcd-common", command: suite("conformance") },
 ];
 
@@ -80,6 +80,8 @@ const verify: readonly Step[] = [
     command: withEnv("KVORUM_TEST_FLAGS=--connection-threads=2", testFiles("test/integration/", "test/conformance/")),
   },
   { name: "applications-1.34", command: withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")) },
+  { name: "every-kubernetes", command: suite("every-kubernetes", "--all") },
+  { name: "chart-upgrade", command: suite("chart-upgrade") },
   { name: "cost", command: suite("cost") },
   { name: "control-plane", command: suite("control-plane") },
   { name: "list-times", command: suite("list-times") },

@@ -1,0 +1,61 @@
+import { spawnSync } from "node:child_process";
+import { parseArgs } from "node:util";
+import { prebuiltBinaries } from "../../tools/go-binaries.ts";
+import { KUBERNETES_MINORS, kubernetesModule, NEWEST_KUBERNETES_MINOR } from "../../tools/kubernetes/binaries.ts";
+import { runningStore } from "../../tools/kubernetes/running-store.ts";
+import { repositoryRoot } from "../../tools/repository-root.ts";
+import { Verdicts } from "../support/verdicts.ts";
+
+const HELP = `npm run suite -- every-kubernetes [--all]
+
+Checks that real API servers accept the chart and its examples: Kubernetes 1.30 and the newest.
+
+  --all   Check every supported minor version that needs no build, and the newest. Also validate the CRDs and the
+          operator's objects on each, and run a backup and a restore end to end on the oldest (needs root).
+`;
+const CHART = "test/integration/chart.ts";
+
+const { values } = parseArgs({
+  options: { all: { type: "boolean", default: false }, help: { type: "boolean", default: false } },
+});
+if (values.help) {
+  console.log(HELP);
+  process.exit(0);
+}
+
+const verdicts = new Verdicts();
+await verdicts.conclude(() => {
+  if (values.all) checkAll();
+  else for (const minor of ["1.30", NEWEST_KUBERNETES_MINOR]) run(minor, CHART);
+  return Promise.resolve();
+});
+
+function checkAll(): void {
+  const [oldest = ""] = KUBERNETES_MINORS;
+  for (const minor of KUBERNETES_MINORS) {
+    if (minor !== NEWEST_KUBERNETES_MINOR && !prebuiltBinaries(kubernetesModule(minor))) {
+      console.log(`skip Kubernetes ${minor}: neither a download nor conda-forge has it`);
+      continue;
+    }
+    run(minor, CHART);
+    run(minor, "test/integration/crd-validation.ts");
+  }
+  // The scenario would use a running cluster, whatever its version.
+  if (verdicts.check(runningStore() === undefined, "no other throwaway Kubernetes is running"))
+    run(oldest, "test/e2e/run.ts", "--scenario=backup");
+}
+
+/** Prints the test's own output only if it fails. */
+function run(minor: string, ...args: readonly string[]): void {
+  const startMs = performance.now();
+  const { status, stdout } = spawnSync(process.execPath, args, {
+    cwd: repositoryRoot,
+    env: { ...process.env, KVORUM_KUBERNETES: minor },
+    stdio: ["ignore", "pipe", "inherit"],
+    encoding: "utf8",
+    maxBuffer: 64 << 20,
+  });
+  if (status !== 0) console.log(stdout);
+  const outcome = `${stdout.trimEnd().split("\n").at(-1) ?? ""}, ${((performance.now() - startMs) / 1000).toFixed(0)} s`;
+  verdicts.check(status === 0, `Kubernetes ${minor}: ${args.join(" ")} (${outcome})`);
+}
