@@ -1,16 +1,23 @@
 import { deleteBackup } from "./delete-backup.ts";
 import type { StoreFlags } from "./open-store.ts";
 import { runJob, type JobEnvironment } from "./run-job.ts";
+import { storedManifest } from "./stored-manifest.ts";
 
 /** What `kvorum-operator backup-delete` is told. */
 export interface BackupDeleteFlags extends StoreFlags {
   readonly key: string;
+  /** UID of the EtcdBackup: a snapshot that another one has stored is kept. */
+  readonly backupUid?: string | undefined;
 }
 
 /** Deletes one stored backup; one that is gone already is deleted. */
 export function backupDelete(flags: BackupDeleteFlags, environment: JobEnvironment): Promise<number> {
-  return runJob(flags, environment, async (open) => {
-    await deleteBackup(await open(), flags.key);
+  return runJob(flags, environment, async (open, { log }) => {
+    const store = await open();
+    const manifest = flags.backupUid === undefined ? undefined : await storedManifest(store, flags.key);
+    if (manifest && manifest.backupUID !== flags.backupUid)
+      log(`${flags.key} is kept: an earlier EtcdBackup stored it`);
+    else await deleteBackup(store, flags.key);
     return { ok: true, command: "backup-delete", key: flags.key };
   });
 }

@@ -1,5 +1,6 @@
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
+import { finalBackupName } from "../types/names.ts";
 import { JobError } from "./job-error.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { storedManifest } from "./stored-manifest.ts";
@@ -35,7 +36,7 @@ export async function findLatest(
   for await (const { key } of store.list(`${namespace}/${cluster}/`)) {
     const place = placeOfSnapshotKey(key);
     const manifest = place && (await readable(store, key, log));
-    if (!manifest || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
+    if (!manifest || mayBeStale(manifest)) continue;
     const known = newest.get(place.clusterUid);
     if (!known || isLater(manifest, known)) newest.set(place.clusterUid, manifest);
   }
@@ -46,6 +47,12 @@ export async function findLatest(
     .reduce<Manifest | undefined>((best, next) => (!best || isLater(next, best) ? next : best), undefined);
   if (!found) throw nothing(store, { namespace, cluster, clusterUid }, uids);
   return { manifest: found, others: uids.filter((uid) => uid !== found.clusterUID).slice(0, OTHERS_MAX) };
+}
+
+/** The last backup of a deleted cluster is read from a volume too, but from one that holds every acknowledged write. */
+function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
+  const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
+  return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
 }
 
 async function readable(store: ObjectStore, key: string, log: (line: string) => void): Promise<Manifest | undefined> {

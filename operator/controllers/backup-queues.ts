@@ -38,6 +38,7 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
   });
   informers.pods.onIndexChange(BY_BACKUP, (key) => backups.add(key));
   informers.pods.onIndexChange(BY_CLUSTER, (key) => restoresOf(BY_CLUSTER_REF, key));
+  informers.claims.onIndexChange(BY_CLUSTER, (key) => restoresOf(BY_CLUSTER_REF, key));
   informers.schedules.onChange((key) => schedules.add(key));
   informers.schedules.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.restores.onChange((key) => restores.add(key));

@@ -34,7 +34,9 @@ async function execute(
       return undefined;
     case "CreateJob":
       try {
-        await createBackupJob(world, backup, { purpose: "delete", key: step.key });
+        // One that stored nothing may have the key of an earlier backup of its name, whose snapshot has to stay.
+        const onlyOwn = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
+        await createBackupJob(world, backup, { purpose: "delete", key: step.key, ...onlyOwn });
       } catch (error) {
         // A namespace that goes takes nothing new, and it does not go before the backup does.
         if (!isFault(error, "Forbidden") || !error.message.includes("being terminated")) throw error;

@@ -54,6 +54,7 @@ function podsWithoutCertificate(
 
 function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {
   if (part.kind === "PersistentVolumeClaim") return part.growth ? "Different" : "AsWanted";
+  if (part.kind === "ClaimRecord") return part.patch ? "Unconfirmed" : "AsWanted";
   if (part.kind === "Secret")
     return part.certificate
       ? certificateState(world, cluster, part.certificate)
@@ -77,8 +78,9 @@ function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
 export async function applyPart(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
   const place = placeOf(cluster, part);
   const { client, informers, applier } = world;
-  if (part.kind === "PersistentVolumeClaim") {
-    if (part.growth) informers.claims.remember(await client.mergePatch(claimKind, place, part.growth, BRIEFLY));
+  if (part.kind === "PersistentVolumeClaim" || part.kind === "ClaimRecord") {
+    const patch = part.kind === "ClaimRecord" ? part.patch : part.growth;
+    if (patch) informers.claims.remember(await client.mergePatch(claimKind, place, patch, BRIEFLY));
     return;
   }
   if (part.kind === "Secret")
@@ -120,6 +122,7 @@ function storeOf({ informers }: ControllerWorld, { kind }: Exclude<WantedPart, {
     case "StatefulSet":
       return store(statefulSetKind, informers.statefulSets);
     case "PersistentVolumeClaim":
+    case "ClaimRecord":
       return store(claimKind, informers.claims);
   }
 }

@@ -4,6 +4,7 @@ import { keyText } from "../kube/object-key.ts";
 import { patchStatus } from "../kube/patch-status.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
 import type { WorkResult } from "../kube/work-queue.ts";
+import { missingRecord } from "../plan/backup-record.ts";
 import {
   failedStatus,
   latchedStatus,
@@ -17,7 +18,7 @@ import type { EtcdBackup, EtcdBackupStatus } from "../types/etcd-backup.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../types/event-reason.ts";
 import { saysUnreadable } from "../types/job-error-code.ts";
-import { backupJobName, FINALIZERS } from "../types/names.ts";
+import { backupJobName, FINALIZERS, ANNOTATIONS } from "../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
@@ -42,7 +43,7 @@ export class EtcdBackupController {
     if (!known) return undefined;
     if (known.metadata.deletionTimestamp !== undefined) return removeBackup(this.#world, known);
     const finalizer = { name: FINALIZERS.backup, isWanted: known.spec.deletionPolicy === "Delete" };
-    const backup = await setFinalizer(client, backupKind, known, finalizer, informers.backups);
+    const backup = await this.#annotate(await setFinalizer(client, backupKind, known, finalizer, informers.backups));
     return this.#execute(backup, backupStep(await observeBackup(this.#world, backup)));
   }
 
@@ -74,6 +75,11 @@ export class EtcdBackupController {
       case "Repeat":
         await this.#write(backup, lostStatus(backup, step.message, nowMs));
         return undefined;
+      case "Recognize": {
+        const note = `this is a copy of a finished backup, so no snapshot is taken: ${step.status.message ?? ""}`;
+        this.#emit(await this.#write(backup, step.status), "BackupRecognized", note);
+        return undefined;
+      }
       case "Record": {
         const written = await this.#write(backup, storedStatus(backup, step.result, nowMs));
         await failpoint("after-record-backup");
@@ -90,6 +96,17 @@ export class EtcdBackupController {
         return undefined;
       }
     }
+  }
+
+  async #annotate(backup: EtcdBackup): Promise<EtcdBackup> {
+    const { client, informers } = this.#world;
+    const record = missingRecord(backup);
+    if (record === undefined) return backup;
+    const { name, namespace, resourceVersion } = backup.metadata;
+    const patch = { metadata: { resourceVersion, annotations: { [ANNOTATIONS.snapshot]: record } } };
+    const annotated = await client.mergePatch(backupKind, { namespace, name }, patch);
+    informers.backups.remember(annotated);
+    return annotated;
   }
 
   async #createJob(

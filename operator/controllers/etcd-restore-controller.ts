@@ -10,6 +10,7 @@ import {
   progressStatus,
   resolvedStatus,
   startedStatus,
+  skippedStatus,
 } from "../plan/restore-status.ts";
 import type { RestoreStep } from "../plan/restore-progress.ts";
 import { restoreStep } from "../plan/restore-step.ts";
@@ -69,6 +70,11 @@ export class EtcdRestoreController {
       case "Complete": {
         const written = await this.#write(restore, completedStatus(restore, step, nowMs));
         this.#emit(written, "RestoreCompleted", written.status?.message ?? "");
+        return undefined;
+      }
+      case "Skip": {
+        const written = await this.#write(restore, skippedStatus(restore, nowMs));
+        this.#emit(written, "AlreadyRestored", written.status?.message ?? "");
         return undefined;
       }
       case "Fail": {

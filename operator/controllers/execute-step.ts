@@ -36,7 +36,9 @@ export async function executeStep(
     case "ApplyObject":
     case "ScaleStatefulSet":
     case "DeletePod":
+    case "TakeObjects":
     case "TakeClaim":
+    case "DeleteBackup":
     case "DeleteClaim":
     case "RemoveFinalizer":
       return changeObjects(world, cluster, step, observed);
@@ -74,7 +76,7 @@ export async function executeStep(
       return outcome;
     }
     case "FinalBackup":
-      await requestBackup(world, finalBackup(cluster));
+      await requestBackup(world, finalBackup(cluster, step.ordinal, step.purpose));
       await failpoint("after-final-backup");
       return DONE;
     case "BackUpSurvivor":

@@ -2,7 +2,8 @@ import { failpoint } from "../config/failpoint.ts";
 import { deleteObject } from "../kube/delete-object.ts";
 import { evictPod } from "../kube/evict-pod.ts";
 import { claimKind, podKind } from "../kube/kinds.ts";
-import { clusterKind } from "../kube/kvorum-kinds.ts";
+import { clusterKind, backupKind } from "../kube/kvorum-kinds.ts";
+import { keyText } from "../kube/object-key.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
 import type {
   AddFinalizer,
@@ -12,6 +13,8 @@ import type {
   RemoveFinalizer,
   ScaleStatefulSet,
   TakeClaim,
+  DeleteBackup,
+  TakeObjects,
 } from "../plan/step.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { FINALIZERS, LABELS } from "../types/names.ts";
@@ -19,6 +22,7 @@ import { applyPart } from "./cluster-parts.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { FormerObjectError } from "./foreign-object-error.ts";
 import { kubeletTrouble } from "./kubelet-trouble.ts";
+import { leftObjects } from "./left-objects.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "./observe-cluster.ts";
 import { patchClaim } from "./patch-claim.ts";
@@ -26,7 +30,15 @@ import { scaleStatefulSet } from "./scale-stateful-set.ts";
 
 /** A change of Kubernetes objects. */
 export type ObjectStep =
-  AddFinalizer | ApplyObject | ScaleStatefulSet | DeletePod | TakeClaim | DeleteClaim | RemoveFinalizer;
+  | AddFinalizer
+  | ApplyObject
+  | ScaleStatefulSet
+  | DeletePod
+  | TakeObjects
+  | TakeClaim
+  | DeleteBackup
+  | DeleteClaim
+  | RemoveFinalizer;
 
 /** Asks the API server for a change. Every one may be repeated; what it refuses is thrown. */
 export async function changeObjects(
@@ -55,6 +67,14 @@ export async function changeObjects(
       const outcome = await deletePod(world, step, observed);
       await failpoint("after-delete-pod");
       return outcome;
+    }
+    case "TakeObjects":
+      for (const { take } of leftObjects(world, cluster)) await take();
+      return DONE;
+    case "DeleteBackup": {
+      const backup = world.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name: step.name }));
+      if (backup) await deleteObject(world.client, backupKind, backup, "same-object");
+      return DONE;
     }
     case "TakeClaim":
       await patchClaim(world, observed, step.uid, { labels: { [LABELS.clusterUid]: cluster.metadata.uid } });

@@ -33,7 +33,7 @@ export interface AuthPorts extends Pick<ControllerWorld, "clock" | "informers"> 
 export async function observeAuth(
   { clock, informers, clients, memory }: AuthPorts,
   cluster: EtcdCluster,
-  objects: Pick<ClusterObjects, "pods" | "statefulSet">,
+  objects: Pick<ClusterObjects, "pods" | "statefulSet" | "claims">,
   looks: readonly LookedAt[],
 ): Promise<Authentication | undefined> {
   const { spec, metadata, status } = cluster;

@@ -1,5 +1,4 @@
-import { keyText } from "../kube/object-key.ts";
-import type { ClusterObject, Deletion, Latched, Observation, Pod, Process } from "../plan/observation.ts";
+import type { ClusterObject, Latched, Observation, Pod, Process } from "../plan/observation.ts";
 import type { Operation } from "../plan/operation.ts";
 import { readyPodsToKeep } from "../plan/disruption.ts";
 import { refusalKey } from "../plan/held-back.ts";
@@ -7,7 +6,7 @@ import type { Refusal } from "../plan/refusal.ts";
 import type { Step } from "../plan/step.ts";
 import type { WantedPart } from "../resources/wanted-objects.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { FINALIZERS, finalBackupName } from "../types/names.ts";
+import { FINALIZERS } from "../types/names.ts";
 import { seedSnapshot } from "../types/seed-snapshot.ts";
 import { clusterClients, clusterPeers } from "./cluster-clients.ts";
 import {
@@ -20,8 +19,10 @@ import {
 import { observedPart } from "./cluster-parts.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { isRestricted } from "./is-restricted.ts";
+import { leftObjects } from "./left-objects.ts";
 import { lookAtPod, readMembers } from "./look-at-members.ts";
 import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
+import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeFilling } from "./observe-filling.ts";
 import { observeTemplate, observeUpgrade } from "./observe-fleet.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "./observe-member-secrets.ts";
@@ -65,7 +66,7 @@ export async function observeCluster(
   );
   const members = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
   const auth = await observeAuth({ ...world, clients, memory: authentication }, cluster, objects, looks);
-  const deletion = deletionOf(world, cluster);
+  const deletion = await observeClusterDeletion(world, cluster, objects);
   const filling = await observeFilling(world, cluster);
   const replacement = observeReplacement(world, cluster);
   const recovery = observeRecovery(world, cluster, objects);
@@ -113,6 +114,7 @@ export async function observeCluster(
     ...(replacement && { replacement }),
     ...(recovery && { recovery }),
     objects: partStates,
+    leftObjects: leftObjects(world, cluster).map(({ label }) => label),
     refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
@@ -150,13 +152,14 @@ function isDone(objects: readonly ClusterObject[], refused: Refusal["key"]): boo
 }
 
 function latchedOf({ status }: EtcdCluster): Latched {
-  const { clusterID, seed, operation, quorumLostAt, voters, members } = status ?? {};
+  const { clusterID, seed, operation, quorumLostAt, voters, learners, members } = status ?? {};
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
     ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
     ...(operation && { operation: operationOf(operation) }),
     ...(quorumLostAt !== undefined && { quorumLostAt }),
     ...(voters !== undefined && { voters }),
+    ...(learners !== undefined && { learners }),
     ...(members && { members }),
   };
 }
@@ -172,21 +175,4 @@ function operationOf(written: NonNullable<NonNullable<EtcdCluster["status"]>["op
     ...(memberID !== undefined && { memberId: memberID }),
     ...(podUid !== undefined && { podUid }),
   };
-}
-
-function deletionOf({ informers }: ControllerWorld, { metadata, spec }: EtcdCluster): Deletion | undefined {
-  const { name, namespace, uid, deletionTimestamp } = metadata;
-  if (deletionTimestamp === undefined) return undefined;
-  const backup = informers.backups.get(keyText({ namespace, name: finalBackupName(name, uid) }));
-  return {
-    policy: spec.deletionPolicy,
-    startedMs: Date.parse(deletionTimestamp),
-    finalBackup: backup ? finalBackupState(backup.status?.phase) : "None",
-  };
-}
-
-/** Stored is not enough: it counts as taken when it has been read back. */
-function finalBackupState(phase: string | undefined): Deletion["finalBackup"] {
-  if (phase === "Verified") return "Done";
-  return phase === "Failed" ? "Failed" : "Pending";
 }

@@ -7,6 +7,7 @@ import { hasCertificateFor } from "../types/brought-secret.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
+import { adoptedRecord, adoptionNotice } from "./claim-records.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { hasGivenAuthority } from "./given-authority.ts";
@@ -14,11 +15,11 @@ import { observeAuthority } from "./observe-authority.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
 /** What decides about TLS: the pods say by their commands how they take clients. */
-type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods">;
+type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods" | "claims">;
 
 /** How members are to take clients in the end. */
-export function wantedTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet">): TlsMode {
-  return wantedTlsMode(cluster, templateTls(objects));
+export function wantedTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
+  return wantedTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
 }
 
 function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode | undefined {
@@ -70,7 +71,9 @@ export function observedTls(
 ): ObservedTls {
   const pods = podModes(cluster, objects);
   const next = nextTls(world, cluster, objects);
-  const now = { mode: pods.length > 0 ? commonTlsMode(pods) : next, isAhead: next !== "Disabled" };
+  const notice = adoptionNotice(world, cluster, objects);
+  const mode = pods.length > 0 ? commonTlsMode(pods) : next;
+  const now = { mode, isAhead: next !== "Disabled", ...(notice !== undefined && mode !== "Disabled" && { notice }) };
   if (!usesTls(cluster, objects)) return now;
   const authority = certificateData(world, cluster, "Authority");
   const nowMs = world.clock.unixMs();

@@ -2,6 +2,7 @@ import { keyText } from "../kube/object-key.ts";
 import { fetchOutcome, type FilledVolume } from "../plan/fetch-outcome.ts";
 import { restoreSource } from "../plan/restore-source.ts";
 import type { RestoreObservation } from "../plan/restore-progress.ts";
+import { readRecord } from "../resources/claim-record.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../types/etcd-restore.ts";
@@ -38,6 +39,7 @@ export async function observeRestore(world: ControllerWorld, restore: EtcdRestor
       )
       .map(({ metadata }) => metadata.name)
       .toSorted(),
+    recorded: readRecord(informers.claims.byIndex(BY_CLUSTER, at(clusterName))).restores,
     check: await sourceJobOutcome(world, restore, "check"),
     fetch: cluster
       ? fetchOutcome(await restoreJobOutcome(world, cluster), filledVolume(world, cluster))

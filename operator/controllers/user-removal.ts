@@ -1,13 +1,15 @@
 import { failpoint } from "../config/failpoint.ts";
+import { secretKind } from "../kube/kinds.ts";
 import { userKind } from "../kube/kvorum-kinds.ts";
 import { patchStatus } from "../kube/patch-status.ts";
 import { setFinalizer } from "../kube/set-finalizer.ts";
 import type { WorkResult } from "../kube/work-queue.ts";
-import { userDeletionStep } from "../plan/user-deletion.ts";
+import { userDeletionStep, type UserDeletionStep } from "../plan/user-deletion.ts";
 import { userStatus } from "../plan/user-status.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
 import { FINALIZERS } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { isOwnerless } from "./own-object.ts";
 import { changeUser, lookAtAccount } from "./user-account.ts";
 import { clusterOf } from "./user-observation.ts";
 
@@ -19,7 +21,7 @@ export async function removeUser(world: ControllerWorld, user: EtcdUser): Promis
   const { client, informers, clock } = world;
   if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;
   const cluster = clusterOf(world, user);
-  let step = userDeletionStep(user, cluster);
+  let step: UserDeletionStep = (await isOrphaning(world, user)) ? { kind: "Release" } : userDeletionStep(user, cluster);
   if (step.kind === "Look" && cluster)
     step = userDeletionStep(user, cluster, await lookAtAccount(world, user, cluster));
   if (step.kind === "Change" && cluster) {
@@ -34,4 +36,12 @@ export async function removeUser(world: ControllerWorld, user: EtcdUser): Promis
   }
   await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isWanted: false }, informers.users);
   return undefined;
+}
+
+/** With `--cascade=orphan` the Secret stays, so the user has to stay too. Kubernetes may have removed its finalizer already. */
+async function isOrphaning({ client }: ControllerWorld, { metadata, spec }: EtcdUser): Promise<boolean> {
+  const { name, namespace, finalizers = [] } = metadata;
+  if (finalizers.includes(FINALIZERS.orphan)) return true;
+  const secret = await client.find(secretKind, { namespace, name });
+  return secret !== undefined && isOwnerless(spec.clusterRef.name, secret);
 }

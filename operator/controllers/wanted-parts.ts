@@ -13,6 +13,7 @@ import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import { ANNOTATIONS, LABELS, memberObjectName, PORTS } from "../types/names.ts";
 import { certificateData } from "./certificate-secret.ts";
+import { recordParts } from "./claim-records.ts";
 import type { StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { memberData } from "./leaf-data.ts";
@@ -48,7 +49,7 @@ export function wantedParts(
   const trusting = hasCertificateFor(cluster, "Connection")
     ? certificateData(world, cluster, "Connection")
     : memberData(world, cluster)[0];
-  return wantedObjects(cluster, world.platform, {
+  const parts = wantedObjects(cluster, world.platform, {
     statefulSet: statefulSet && change && stateOf(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
     // While nobody says who votes, the budget stays as it is.
@@ -74,6 +75,7 @@ export function wantedParts(
         }
       : undefined,
   });
+  return [...parts, ...recordParts(world, cluster, objects, tlsMode)];
 }
 
 function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): boolean {

@@ -15,6 +15,7 @@ import { findOwn } from "./find-own.ts";
 import { hasGivenAuthority, takenAuthority } from "./given-authority.ts";
 import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
+import { ownObject } from "./own-object.ts";
 import { StepError } from "./step-error.ts";
 
 /** What there is of a Secret. */
@@ -36,13 +37,17 @@ export async function writeCertificate(
   const { client, informers } = world;
   const { namespace } = cluster.metadata;
   const place = { namespace, name: wanted.secret };
-  const there = known ?? (await findOwn(world, owner, secretKind, place));
+  const there =
+    known ?? (await findOwn(world, owner, secretKind, place, owner.kind === "EtcdUser" ? cluster : undefined));
   const metadata = { ...metaOf(cluster, wanted.secret), ownerReferences: [ownerReference(owner)] };
   const { labels } = metadata;
   if (there && !known) {
     // The cache is behind, or somebody has taken the label away by which it knows its own. What there is may be good, and an
     // authority is never made twice.
-    informers.secrets.remember(await client.mergePatch(secretKind, place, { metadata: { labels } }, BRIEFLY));
+    const owners = ownObject(owner, there) ? {} : { ownerReferences: metadata.ownerReferences };
+    informers.secrets.remember(
+      await client.mergePatch(secretKind, place, { metadata: { labels, ...owners } }, BRIEFLY),
+    );
     return;
   }
   const data = await (wanted.purpose === "Authority" ? authorityData : issuedData)(world, cluster, wanted, former);

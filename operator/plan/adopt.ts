@@ -5,7 +5,7 @@ import { claimAt, complaint, podAt } from "./member-pod.ts";
 import type { Claim, Observation, Pod } from "./observation.ts";
 import type { Operation } from "./operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
-import type { GrantAdopt, TakeClaim } from "./step.ts";
+import type { GrantAdopt, TakeClaim, TakeObjects } from "./step.ts";
 
 /** So long the first member waits for a word of the others. */
 const GATHER_MS = 60_000;
@@ -26,6 +26,19 @@ export function adopt(observation: Observation): Decision | undefined {
   if (isFound) return takeClaim(observation) ?? takeVolume(observation);
   if (cluster.wanted === 0) return undefined;
   return takeClaim(observation) ?? gather(observation) ?? takeVolume(observation) ?? waitForQuorum(observation);
+}
+
+/**
+ * Takes back the objects that the same EtcdCluster has left, before any is created in their place. Until `spec.bootstrap.adopt`
+ * names the claims, nothing is touched: the former pods may still serve.
+ */
+export function adoptObjects(observation: Observation): Decision | undefined {
+  const { leftObjects = [], claims, latched } = observation;
+  if (leftObjects.length === 0) return undefined;
+  if (claims.some((claim) => isMeant(observation, claim)))
+    return take(observation, { kind: "TakeObjects" }, `taking over ${leftObjects.join(", ")}`);
+  if (latched.clusterId !== undefined || formerUids(claims).length === 0) return undefined;
+  return observation.cluster.adopt === undefined ? adviseAdoption(observation) : gather(observation);
 }
 
 /** What has gone on is this cluster's, and says so to whoever looks at its claim. */
@@ -51,8 +64,12 @@ function takeVolume(observation: Observation): Decision | undefined {
 }
 
 /** What was left, by whom, and what to write to have it back. */
-function leftBehind({ cluster, latched, claims, filling }: Observation): Decision | undefined {
-  if (latched.clusterId !== undefined || latched.seed || filling) return undefined;
+function leftBehind(observation: Observation): Decision | undefined {
+  const { latched, filling } = observation;
+  return latched.clusterId !== undefined || latched.seed || filling ? undefined : adviseAdoption(observation);
+}
+
+function adviseAdoption({ cluster, latched, claims }: Observation): Decision | undefined {
   const left = claims.filter(({ formerUid, terminating }) => formerUid !== undefined && !terminating);
   if (left.length === 0) return undefined;
   const names = left.map(({ ordinal }) => claimName(cluster.name, ordinal)).join(", ");
@@ -166,7 +183,7 @@ function founding(observation: Observation): Operation {
 }
 
 /** What else is in flight stays so, in its phase. */
-function take(observation: Observation, step: GrantAdopt | TakeClaim, message: string): Decision {
+function take(observation: Observation, step: GrantAdopt | TakeClaim | TakeObjects, message: string): Decision {
   const { latched } = observation;
   const inFlight = latched.clusterId === undefined ? founding(observation) : latched.operation;
   return { step, reason: "Adopting", message, ...(inFlight && { operation: inFlight }) };

@@ -1,5 +1,6 @@
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import { FINALIZERS } from "../types/names.ts";
+import { ownsKey } from "./backup-record.ts";
 import type { JobOutcome } from "./job-outcome.ts";
 
 /** So long the deletion of a stored snapshot is tried before the object is let go without it. */
@@ -46,6 +47,7 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   const { finalizers = [], deletionTimestamp = "" } = backup.metadata;
   if (!finalizers.includes(FINALIZERS.backup)) return { kind: "None" };
   if (backup.spec.deletionPolicy === "Retain" || backup.status?.key === undefined) return { kind: "Release" };
+  if (!ownsKey(backup, backup.status.key)) return { kind: "Release", leftBehind: "it belongs to another EtcdBackup" };
   const step = towardsDeletion(observation, backup.status.key);
   const limitMs = limitOf(observation);
   const isLate = nowMs - Date.parse(deletionTimestamp) >= limitMs;

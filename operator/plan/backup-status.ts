@@ -93,6 +93,8 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     clusterUID: result.clusterUID,
     revision,
     raftTerm: result.raftTerm,
+    raftIndex: result.raftIndex,
+    ...(logTrouble !== undefined && { logTrouble }),
     uri,
     key: result.key,
     sizeBytes,

@@ -2,6 +2,7 @@ import { snapshotKey } from "../types/backup-layout.ts";
 import { findCondition } from "../types/condition.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../types/etcd-backup.ts";
 import { backupJobName } from "../types/names.ts";
+import { recordedStatus } from "./backup-record.ts";
 import type { JobOutcome, JobTrouble } from "./job-outcome.ts";
 import type { BackupSource } from "./backup-source.ts";
 import { JOB_LOST, type StoredBackup } from "./backup-status.ts";
@@ -40,6 +41,8 @@ export type BackupStep =
   /** The Job succeeded and nobody can read any more what it came to: another one says it again. */
   | { readonly kind: "DeleteJob" }
   | { readonly kind: "Repeat"; readonly message: string }
+  /** It is a copy of a finished backup, and gets that one's status. */
+  | { readonly kind: "Recognize"; readonly status: EtcdBackupStatus }
   | { readonly kind: "Record"; readonly result: StoredBackup }
   | ({ readonly kind: "Fail" } & JobTrouble)
   | { readonly kind: "None"; readonly retryMs?: number };
@@ -59,6 +62,8 @@ export function backupStep(observation: BackupObservation): BackupStep {
     case "Pending":
     case undefined:
   }
+  const status = backup.status?.phase === undefined ? recordedStatus(backup) : undefined;
+  if (status) return { kind: "Recognize", status };
   const failure = backup.spec.fromVolume === true ? volumeFailure(observation) : undefined;
   if (failure) return { kind: "Fail", ...failure };
   switch (upload.kind) {

@@ -29,6 +29,7 @@ export function clusterEvents(
     // Without a member list nobody knows who has come or gone.
     ...(observation.members ? memberEvents(before, now.members ?? []) : []),
     ...conditionEvents(before, now),
+    ...tlsEvents(before, now),
     ...decisionEvents(decision, before, now),
   ];
   return told.map(([reason, note]) => ({ reason, action, note }));
@@ -41,6 +42,10 @@ function sizeEvents({ cluster }: Observation, before: EtcdClusterStatus): readon
   if (wanted === 0 || wanted % 2 === 1 || before.observedGeneration === generation) return [];
   const note = `${String(wanted)} members survive no more failures than ${String(wanted - 1)}: write an odd number`;
   return [["EvenSize", note]];
+}
+
+function tlsEvents(before: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly Told[] {
+  return tls?.notice === undefined || tls.notice === before.tls?.notice ? [] : [["TlsChanged", tls.notice]];
 }
 
 function memberEvents(

@@ -120,12 +120,14 @@ function writtenTls({
   renewalMs,
   expiryMs,
   authorityChange,
+  notice,
 }: ObservedTls): NonNullable<EtcdClusterStatus["tls"]> {
   return {
     mode,
     ...(renewalMs !== undefined && { renewalAt: timestamp(renewalMs) }),
     ...(expiryMs !== undefined && { expiresAt: timestamp(expiryMs) }),
     ...(authorityChange && { authorityChange }),
+    ...(notice !== undefined && { notice }),
   };
 }
 

@@ -115,7 +115,7 @@ function deleteJob(observation: Observation, message: string): Decision {
 
 function notOurs(observation: Observation, left: readonly Claim[]): Decision {
   const names = left.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
-  const message = `${names}: left by an earlier cluster, and nothing is restored beside its data. Delete them if they may go, or restore into a cluster of another name; an EtcdCluster without spec.bootstrap.restore can go on with them (spec.bootstrap.adopt)`;
+  const message = `${names}: left by an earlier cluster, and nothing is restored beside its data. Delete them if they may go, or restore into a cluster of another name; to go on with their data instead, set spec.bootstrap.adopt to ${left[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
   return wait("ForeignVolume", message, RETRY_MS.person, observation.latched.operation);
 }
 

@@ -7,4 +7,6 @@ export type ObjectKind =
   | "NetworkPolicy"
   | "PodDisruptionBudget"
   | "StatefulSet"
-  | "PersistentVolumeClaim";
+  | "PersistentVolumeClaim"
+  /** The annotations of a claim. They are apart from its size, so that a refused expansion does not block them. */
+  | "ClaimRecord";

@@ -26,6 +26,8 @@ export interface Observation {
   readonly members: readonly Member[] | undefined;
   /** What the cluster is to have beside its pods, in the order in which it is made. */
   readonly objects: readonly ClusterObject[];
+  /** Objects that an earlier EtcdCluster of this name has left, as `Kind name`. */
+  readonly leftObjects?: readonly string[];
   /** What the API server did not take of late. */
   readonly refusals: readonly Refusal[];
   /** There is one if the pod template is to change only because the operator is another one. */
@@ -118,6 +120,8 @@ export interface ObservedTls {
   readonly renewalMs?: number;
   readonly expiryMs?: number;
   readonly authorityChange?: AuthorityChange;
+  /** What an adoption has changed for clients. */
+  readonly notice?: string;
 }
 
 /** Whether members ask who calls. */
@@ -139,8 +143,29 @@ export interface Deletion {
   readonly policy: "Retain" | "Delete" | "SnapshotThenDelete";
   /** The deletion timestamp. */
   readonly startedMs: number;
-  /** What has become of the last backup. None: it was not asked for yet. */
-  readonly finalBackup: "None" | "Pending" | "Done" | "Failed";
+  /** Whether it was deleted with `--cascade=orphan`. */
+  readonly isOrphaning?: boolean;
+  /** The backups that were requested to compare the members' volumes. */
+  readonly volumeBackups: readonly DeletionBackup[];
+  /** The last backup, once it is requested. */
+  readonly finalBackup?: DeletionBackup;
+}
+
+/** An EtcdBackup of one volume of a cluster that is being deleted. */
+export interface DeletionBackup {
+  readonly name: string;
+  readonly ordinal: number;
+  /**
+   * Blocked: its Job cannot be created or cannot create a pod. Whole: it is verified, and holds all of the member's log. Empty and
+   * Unreadable are about this volume alone; Failed is any other failure.
+   */
+  readonly state: "Pending" | "Blocked" | "Whole" | "Empty" | "Unreadable" | "Failed";
+  readonly createdMs: number;
+  readonly terminating: boolean;
+  /** Of the last log entry that it holds; 0 until it is stored. */
+  readonly raftTerm: number;
+  readonly raftIndex: number;
+  readonly message: string;
 }
 
 /** An object of the cluster, compared with what it should be. */
@@ -169,6 +194,8 @@ export interface Latched {
   readonly quorumLostAt?: string;
   /** `status.voters`. */
   readonly voters?: number;
+  /** `status.learners`. */
+  readonly learners?: number;
   /** `status.members`: all that is known of members that no longer answer. */
   readonly members?: readonly MemberStatus[];
 }

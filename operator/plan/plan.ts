@@ -1,4 +1,4 @@
-import { adopt } from "./adopt.ts";
+import { adopt, adoptObjects } from "./adopt.ts";
 import { authenticationOff, authenticationOn } from "./authentication.ts";
 import { bootstrap } from "./bootstrap.ts";
 import { clusterIdentity } from "./cluster-identity.ts";
@@ -29,7 +29,11 @@ import { verdict } from "./verdict.ts";
  */
 export function plan(observation: Observation): Decision {
   const decision =
-    deletion(observation) ?? pause(observation) ?? hold(observation) ?? objectsFirst(observation, course(observation));
+    deletion(observation) ??
+    pause(observation) ??
+    hold(observation) ??
+    adoptObjects(observation) ??
+    objectsFirst(observation, course(observation));
   return orWait(observation, decision);
 }
 

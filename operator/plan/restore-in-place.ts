@@ -15,8 +15,11 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   const name = spec.clusterName;
   const known = status?.clusterUID;
   const isGoing = cluster?.metadata.deletionTimestamp !== undefined;
+  const hasBegun = cluster !== undefined && lifeOf(cluster) === lifeAfter(cluster.metadata.uid, metadata.uid);
+  // First, because a namespace restore may create this object before the EtcdCluster.
+  if (!hasBegun && observation.recorded.includes(metadata.name)) return { kind: "Skip" };
   if (!cluster || isGoing || (known ?? cluster.metadata.uid) !== cluster.metadata.uid) return gone(name, known);
-  if (lifeOf(cluster) === lifeAfter(cluster.metadata.uid, metadata.uid)) return followRestore(observation, cluster);
+  if (hasBegun) return onceRecorded(observation, followRestore(observation, cluster));
   if (!status?.snapshot) return sourceStep(observation);
   const { snapshot } = status;
   if (snapshot.member !== undefined && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
@@ -38,6 +41,13 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     message: obstacle === undefined ? message : `${message}: ${obstacle}`,
     clusterUid: cluster.metadata.uid,
   };
+}
+
+/** A restore that completed without its record would run again if it were created anew. */
+function onceRecorded({ restore, recorded }: RestoreObservation, step: RestoreStep): RestoreStep {
+  if (step.kind !== "Complete" || recorded.includes(restore.metadata.name)) return step;
+  const message = "waiting until the cluster has recorded this restore on its claims";
+  return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }
 
 function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {

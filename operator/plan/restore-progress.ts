@@ -13,6 +13,8 @@ export interface RestoreObservation {
   readonly cluster: EtcdCluster | undefined;
   /** Claims that an earlier cluster of that name has left. */
   readonly leftClaims: readonly string[];
+  /** Names of the in-place restores that have completed on the claims of that name. */
+  readonly recorded: readonly string[];
   /** The Job that reads the snapshot before a cluster is stopped for it. */
   readonly check: JobOutcome;
   readonly fetch: FetchOutcome;
@@ -41,6 +43,8 @@ export type RestoreStep =
   | { readonly kind: "Check"; readonly snapshot: RestoreSnapshot }
   | { readonly kind: "CreateCluster"; readonly snapshot: RestoreSnapshot }
   | { readonly kind: "Complete"; readonly clusterUid: string; readonly restoredRevision?: number }
+  /** A restore of this name has completed on the data before. */
+  | { readonly kind: "Skip" }
   | ({ readonly kind: "Fail" } & JobTrouble);
 
 /** What it takes to know the snapshot of a restore. */

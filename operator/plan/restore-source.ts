@@ -1,6 +1,7 @@
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../types/etcd-restore.ts";
 import type { FoundBackup } from "../types/job-result.ts";
+import { finalBackupName } from "../types/names.ts";
 import type { JobOutcome } from "./job-outcome.ts";
 
 /** A restore that names something which is made in the same breath has so long to see it. */
@@ -103,11 +104,16 @@ function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSour
           ...(sha256 !== undefined && { sha256 }),
           ...(revision !== undefined && { revision }),
           ...(clusterID !== undefined && { clusterID }),
-          ...(backup.spec.member !== undefined && { member: backup.spec.member }),
+          ...(backup.spec.member !== undefined && !isFinal(backup) && { member: backup.spec.member }),
         },
         objects,
       );
   }
+}
+
+/** The last backup of a deleted cluster names a member, but lacks no write of the others. */
+function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
+  return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
 }
 
 function inStore(restore: EtcdRestore, snapshot: RestoreSnapshot, objects: RestoreSourceObjects): ResolvedSource {

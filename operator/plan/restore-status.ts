@@ -66,6 +66,22 @@ export function completedStatus(
   );
 }
 
+/** A restore whose name has completed on the data before. It counts as complete, so that GitOps tools stay healthy. */
+export function skippedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
+  const message =
+    `an EtcdRestore ${restore.metadata.name} has already completed on the data of EtcdCluster ${restore.spec.clusterName}, ` +
+    "so nothing was done. To restore again, create an EtcdRestore with another name";
+  return withConditions(
+    restore,
+    { phase: "Completed", message },
+    [
+      { type: "Complete", status: "True", reason: "AlreadyRestored", message },
+      { type: "Failed", status: "False", reason: "NotFailed", message },
+    ],
+    nowMs,
+  );
+}
+
 /** A restore that will not be. */
 export function failedRestoreStatus(
   restore: EtcdRestore,

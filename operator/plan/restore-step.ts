@@ -8,7 +8,8 @@ export function restoreStep(observation: RestoreObservation): RestoreStep {
   const { restore, cluster } = observation;
   const { status } = restore;
   if (status?.phase === "Completed" || status?.phase === "Failed") return { kind: "None" };
-  if (status?.phase === undefined) return { kind: "Start" };
+  if (status?.phase === undefined)
+    return { kind: restore.spec.inPlace && observation.recorded.includes(restore.metadata.name) ? "Skip" : "Start" };
   if (restore.spec.inPlace) return restoreInPlace(observation);
   if (status.clusterUID !== undefined) return made(observation, status.clusterUID);
   if (!cluster) return toMake(observation);

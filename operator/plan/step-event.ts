@@ -5,6 +5,7 @@ import type { Step } from "./step.ts";
 
 /** Events of steps that show in no table afterwards. */
 const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
+  TakeObjects: "ObjectsAdopted",
   GrantAdopt: "MemberAdopted",
   GrantSeed: "SeedGranted",
   LatchCluster: "ClusterFounded",

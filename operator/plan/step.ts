@@ -21,6 +21,7 @@ export type Step =
   | MarkFilled
   | DeleteRestoreJob
   | GrantAdopt
+  | TakeObjects
   | TakeClaim
   | GrantSeed
   | LatchSeedStarted
@@ -37,6 +38,7 @@ export type Step =
   | DeletePod
   | DeleteClaim
   | FinalBackup
+  | DeleteBackup
   | RemoveFinalizer;
 
 /** All is as wanted (or paused): look again when something changes. */
@@ -130,6 +132,11 @@ export interface GrantAdopt {
   readonly clusterId: HexId;
   /** What the volume has belonged to until now. */
   readonly formerUid: string;
+}
+
+/** Become the owner of the objects that an earlier EtcdCluster has left, and delete its StatefulSet and pods. */
+export interface TakeObjects {
+  readonly kind: "TakeObjects";
 }
 
 /** Write on a claim that it is this EtcdCluster's. */
@@ -243,9 +250,17 @@ export interface DeleteClaim {
   readonly uid: string;
 }
 
-/** Take the last backup: create its EtcdBackup, by a fixed name. */
+/** Create an EtcdBackup of a volume, by a fixed name: the last backup, or one that only serves to compare the volumes. */
 export interface FinalBackup {
   readonly kind: "FinalBackup";
+  readonly ordinal: number;
+  readonly purpose: "Final" | "Compare";
+}
+
+/** Delete an EtcdBackup that only served to compare the volumes. */
+export interface DeleteBackup {
+  readonly kind: "DeleteBackup";
+  readonly name: string;
 }
 
 /** Let the EtcdCluster go. What it owns is collected by Kubernetes. */

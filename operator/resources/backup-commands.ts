@@ -39,8 +39,8 @@ export type BackupTask =
     }
   /** Reads a stored snapshot to its end and compares it with its manifest. */
   | ({ readonly purpose: "verify" } & StoredSnapshot)
-  /** Deletes a stored snapshot and its manifest. */
-  | { readonly purpose: "delete"; readonly key: string };
+  /** Deletes a stored snapshot and its manifest; with `backupUid`, unless another EtcdBackup stored them. */
+  | { readonly purpose: "delete"; readonly key: string; readonly backupUid?: string };
 
 /** The command of a backup's Job. */
 export function backupCommand(task: BackupTask, { args }: StoreAccess): readonly string[] {
@@ -110,6 +110,6 @@ function taskArguments(task: BackupTask): readonly string[] {
     case "verify":
       return task.sha256 === undefined ? [] : [`--sha256=${task.sha256}`];
     case "delete":
-      return [];
+      return task.backupUid === undefined ? [] : [`--backup-uid=${task.backupUid}`];
   }
 }

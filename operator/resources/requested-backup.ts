@@ -11,6 +11,7 @@ import {
   podName,
   scheduledBackupName,
   survivorBackupName,
+  comparedBackupName,
 } from "../types/names.ts";
 import type { Labels } from "./kubernetes-objects.ts";
 import { recoveryId } from "./recovery-id.ts";
@@ -43,13 +44,28 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
   };
 }
 
-/** The last backup of a cluster that is being deleted; undefined if its spec names no store. It outlives the cluster. */
-export function finalBackup({ metadata, spec }: EtcdCluster): RequestedBackup | undefined {
+/**
+ * A backup of one volume of a cluster that is being deleted; undefined if its spec names no store. The final one outlives the
+ * cluster. One that only serves to compare the volumes takes its snapshot along when it is deleted.
+ */
+export function finalBackup(
+  { metadata, spec }: EtcdCluster,
+  ordinal: number,
+  purpose: "Final" | "Compare",
+): RequestedBackup | undefined {
   if (!spec.finalBackup) return undefined;
-  const labels = { [LABELS.cluster]: metadata.name, [LABELS.clusterUid]: metadata.uid };
+  const { name, namespace, uid } = metadata;
+  const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
+  const backupName = purpose === "Final" ? finalBackupName(name, uid) : comparedBackupName(name, uid, ordinal);
   return {
-    ...requested(finalBackupName(metadata.name, metadata.uid), metadata.namespace, { labels }),
-    spec: { clusterRef: { name: metadata.name }, storeRef: spec.finalBackup.storeRef, deletionPolicy: "Retain" },
+    ...requested(backupName, namespace, { labels }),
+    spec: {
+      clusterRef: { name },
+      member: podName(name, ordinal),
+      fromVolume: true,
+      storeRef: spec.finalBackup.storeRef,
+      deletionPolicy: purpose === "Final" ? "Retain" : "Delete",
+    },
   };
 }
 

@@ -34,16 +34,17 @@ export function tlsModeOf(pod: Commanded | undefined): TlsMode {
  * How members are to take clients in the end. Without a word in the spec it stays as it is, for an operator that was upgraded
  * or rolled back must not cut anybody off: the StatefulSet's template says how that is, and the status where somebody has
  * deleted the StatefulSet. A cluster that has neither yet is founded with TLS, unless its address was told without.
+ * One that adopts volumes takes the mode that is `recorded` on their claims.
  */
-export function wantedTlsMode(cluster: EtcdCluster, template: TlsMode | undefined): TlsMode {
+export function wantedTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recorded?: TlsMode): TlsMode {
   const { spec, status } = cluster;
   const told = spec.tls?.mode ?? template;
   if (told !== undefined) return told;
   // Before there was a default a status without a mode meant that there was no TLS.
   const before = status?.tls?.mode ?? "Disabled";
   if (wasFounded(cluster)) return before;
-  // Clients of the cluster that left its volumes may have no TLS. With authentication on they have certificates.
-  if (spec.bootstrap?.adopt !== undefined) return spec.auth?.enabled === true ? "Required" : "Optional";
+  // Without a record, clients of the cluster that left its volumes may have no TLS. With authentication on they have certificates.
+  if (spec.bootstrap?.adopt !== undefined) return recorded ?? (spec.auth?.enabled === true ? "Required" : "Optional");
   const isAddressTold = status?.endpoints !== undefined;
   return isAddressTold && before === "Disabled" ? "Disabled" : "Required";
 }

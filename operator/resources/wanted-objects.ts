@@ -1,6 +1,7 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { memberObjectName } from "../types/names.ts";
 import { type ClaimGrowth, type ClaimSize, claimGrowth } from "./claim-growth.ts";
+import type { RecordPatch } from "./claim-record.ts";
 import { clientService } from "./client-service.ts";
 import { clusterCertificates, type WantedCertificate } from "./cluster-certificates.ts";
 import { connectionConfig, type ConnectionState } from "./connection-config.ts";
@@ -72,6 +73,8 @@ export type WantedPart =
   /** The same. */
   | { readonly kind: "PodDisruptionBudget"; readonly name: string; readonly object: PodDisruptionBudget | undefined }
   | { readonly kind: "StatefulSet"; readonly name: string; readonly object: StatefulSet }
+  /** Without a patch it is up to date. */
+  | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
   /** Without growth it is large enough. */
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 

@@ -71,6 +71,8 @@ export const ETCD_BACKUP_STATUS = {
     clusterUID: text("UID of the EtcdCluster object."),
     revision: counter("The exact revision of the snapshot."),
     raftTerm: counter("The raft term of the member when the snapshot was taken."),
+    raftIndex: counter("The last log entry that the snapshot holds."),
+    logTrouble: text("With fromVolume: why the member's last writes may be missing."),
     uri: text("Where the snapshot is, such as s3://bucket/key."),
     key: text("Its key within the store, as a restore takes it."),
     sizeBytes: counter("Size of the snapshot."),

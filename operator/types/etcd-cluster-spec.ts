@@ -39,15 +39,15 @@ const BOOTSTRAP = {
   description: "Where the data of a new cluster come from.",
   "x-kubernetes-validations": [
     {
-      rule: "has(self.restore) != has(self.adopt)",
-      message: "write one of restore and adopt: a cluster begins with a snapshot or with volumes, not with both",
+      rule: "has(self.restore) || has(self.adopt)",
+      message: "write restore to begin with a snapshot, or adopt to go on with the volumes of a deleted cluster",
     },
   ],
   properties: {
     adopt: {
       type: "string",
       description:
-        "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. It counts until they are this cluster's.",
+        "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. Its other objects are taken over too, if they have no owner. With adopt, restore is ignored.",
       minLength: 1,
       maxLength: 63,
     },

@@ -140,6 +140,9 @@ export const ETCD_CLUSTER_STATUS = {
         plainConnections: counter(
           "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered.",
         ),
+        notice: text(
+          "What an adoption has changed for clients, such as a new CA. It stays until spec.bootstrap.adopt is removed.",
+        ),
         renewalAt: time("When the next of the certificates is renewed, all by itself."),
         expiresAt: time("When the first of them expires if it is not."),
         authorityChange: {

@@ -28,6 +28,11 @@ export const EVENT_REASONS = {
   MemberAdded: { type: "Normal", meaning: "a member has caught up and votes" },
   LeaderMoved: { type: "Normal", meaning: "the leadership was handed over, because the leader has to stop" },
   MemberAdopted: { type: "Normal", meaning: "a member that a deleted EtcdCluster has left goes on in this one" },
+  ObjectsAdopted: { type: "Normal", meaning: "the objects that an earlier EtcdCluster left belong to this one now" },
+  TlsChanged: {
+    type: "Warning",
+    meaning: "an adopted cluster may have another CA or TLS mode than its clients expect",
+  },
   MemberRemoved: { type: "Normal", meaning: "a member was removed" },
   ReplaceStarted: { type: "Normal", meaning: "a successor was added for a member whose disk is lost" },
   MemberReplaced: { type: "Normal", meaning: "the successor took the place of the member whose disk was lost" },
@@ -79,6 +84,7 @@ export const EVENT_REASONS = {
   BackupStarted: { type: "Normal", meaning: "a backup has begun" },
   BackupCompleted: { type: "Normal", meaning: "a backup is stored" },
   BackupVerified: { type: "Normal", meaning: "a backup was read back and is intact" },
+  BackupRecognized: { type: "Normal", meaning: "an EtcdBackup is a copy of a finished one, and keeps its result" },
   BackupFailed: { type: "Warning", meaning: "a backup failed" },
   BackupSkipped: {
     type: "Warning",
@@ -89,6 +95,10 @@ export const EVENT_REASONS = {
   RestoreStarted: { type: "Normal", meaning: "a restore has begun" },
   BackupFound: { type: "Normal", meaning: "a restore has found the newest backup of a cluster" },
   RestoreCompleted: { type: "Normal", meaning: "the restored cluster is complete" },
+  AlreadyRestored: {
+    type: "Warning",
+    meaning: "an in-place restore of this name has completed before; nothing was done",
+  },
   RestoreFailed: { type: "Warning", meaning: "a restore failed; nothing was touched" },
   // Users.
   UserReady: { type: "Normal", meaning: "the user of an EtcdUser is as its spec says, and its Secret is there" },

@@ -58,6 +58,14 @@ export const ANNOTATIONS = {
   restoredFor: "kvorum.io/restored-for",
   /** Beside it: the revision that the volume was filled with. */
   restoredRevision: "kvorum.io/restored-revision",
+  /** On a claim: the names of the in-place restores that have completed on its data, separated by commas. */
+  completedRestores: "kvorum.io/completed-restores",
+  /** On a claim: the cluster's TLS mode. */
+  tlsMode: "kvorum.io/tls-mode",
+  /** On a claim: a digest of the cluster's CA certificate. */
+  authorityDigest: "kvorum.io/authority-digest",
+  /** On a finished EtcdBackup: its result as JSON, so that a copy of the object stays that backup. */
+  snapshot: "kvorum.io/snapshot",
   /** On an EtcdBackup: the time of the schedule that it was made for, as RFC 3339. */
   scheduledFor: "kvorum.io/scheduled-for",
 } as const;
@@ -67,6 +75,8 @@ export const FINALIZERS = {
   cluster: "kvorum.io/cluster",
   backup: "kvorum.io/backup",
   user: "kvorum.io/user",
+  /** Set by Kubernetes for a deletion with `--cascade=orphan`. */
+  orphan: "orphan",
 } as const;
 
 /** Ports of a member. The last two ask nobody who he is: one serves metrics and health, the other health alone. */
@@ -243,6 +253,11 @@ export function scheduledBackupName(schedule: string, timeMs: number): string {
 /** Name of the last backup of a cluster that is being deleted; of its own for each life of a cluster's name. */
 export function finalBackupName(cluster: string, clusterUid: string): string {
   return `${cluster.slice(0, 41).replace(/(?<!-)-+$/, "")}-final-${clusterUid.replaceAll("-", "").slice(0, 8)}`;
+}
+
+/** Name of the backup by which the volume of a deleted cluster's member is compared with the others. */
+export function comparedBackupName(cluster: string, clusterUid: string, ordinal: number): string {
+  return `${finalBackupName(cluster.slice(0, 37), clusterUid)}-v${String(ordinal)}`;
 }
 
 /** Name of the backup that a recovery takes of one survivor, or of one volume. */

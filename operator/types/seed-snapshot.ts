@@ -10,5 +10,6 @@ export interface SeedSnapshot {
 /** The snapshot that a cluster's first member begins with; undefined if it begins empty, and as soon as the cluster has its id. */
 export function seedSnapshot({ spec, status }: EtcdCluster): SeedSnapshot | undefined {
   if (status?.clusterID !== undefined) return undefined;
-  return status?.restoring ?? spec.bootstrap?.restore;
+  // A restored cluster that is created again from its YAML still names the snapshot, but its volumes are newer.
+  return status?.restoring ?? (spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined);
 }

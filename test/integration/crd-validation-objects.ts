@@ -184,7 +184,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["EtcdBackup of a schedule", scheduledBackup(etcdBackupSchedule(), Date.UTC(2026, 10, 21))],
     [
       "EtcdBackup of a cluster that is deleted",
-      finalBackup(etcdCluster({ finalBackup: { storeRef: { name: "s" } } })) ?? {},
+      finalBackup(etcdCluster({ finalBackup: { storeRef: { name: "s" } } }), 0, "Final") ?? {},
     ],
     [
       "Job with a volume",

@@ -174,7 +174,9 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "FinishReplace":
       return [(world) => judged(world, step, () => changeMembers(world, step))];
     case "AddFinalizer":
+    case "TakeObjects":
     case "FinalBackup":
+    case "DeleteBackup":
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":

@@ -115,7 +115,9 @@ export function tell({ step, reason }: Decision): string {
     case "DeleteRestoreJob":
     case "LatchSeedStarted":
     case "LatchCluster":
+    case "TakeObjects":
     case "FinalBackup":
+    case "DeleteBackup":
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":

@@ -67,7 +67,7 @@ function withoutChance(line: string, names: ReadonlyMap<string, string>): string
       // The life of after a restore in place has the UID of the restore in it.
       .replaceAll(/"kvorum\.io\/template-source":"[^"]*"/g, '"kvorum.io/template-source":""')
       .replaceAll(/10\.0\.\d+\.\d+/g, "<address>")
-      .replaceAll(/"(ca\.crt|tls\.crt|tls\.key|since)":"[^"]*"/g, '"$1":""')
+      .replaceAll(/"(ca\.crt|tls\.crt|tls\.key|since|kvorum\.io\/authority-digest)":"[^"]*"/g, '"$1":""')
       .replaceAll(/"(raftTerm|observedGeneration)":\d+/g, '"$1":0')
   );
 }

@@ -62,6 +62,6 @@ test("a refusal that passes in time costs nothing: the backup is taken, and the 
       ? new KubeError({ kind: "Forbidden" }, "exceeded quota", { status: 403 })
       : undefined;
   await deleteCluster();
-  expect(simulation.nature.jobs.everStored).toBe(1);
+  expect(simulation.nature.jobs.stored.size).toBe(1);
   expect(simulation.objects.list("claims")).toEqual([]);
 });

@@ -1,3 +1,4 @@
+import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import type { JobResult } from "../../../../operator/types/job-result.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
@@ -141,7 +142,10 @@ export class SimulatedJobs {
       clusterName,
       clusterUID,
       backupName,
-      clusterID: this.#members.rafts.get(clusterUID)?.clusterId ?? "",
+      clusterID:
+        (this.#objects.find("clusters", clusterName) as unknown as EtcdCluster | undefined)?.status?.clusterID ??
+        this.#members.rafts.get(clusterUID)?.clusterId ??
+        "",
       memberID: "1",
       endpoint,
       hashKV: 42,

@@ -14,7 +14,7 @@ const X = { namespace: "ns", cluster: "x" };
 async function storeOf(words: string): Promise<VolumeStore> {
   const store = new VolumeStore(nodeDisk, tempFolder());
   for (const word of words.split(" ").filter((each) => each !== "")) {
-    const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/(\w+)@(\d+)(.?)$/.exec(word) ?? [];
+    const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(word) ?? [];
     const key = snapshotKey({ ...X, clusterUid, backup });
     await store.put(key, sourceOf(new Uint8Array(8)));
     const completedAt = `2026-11-01T${hour}:00:00.000Z`;
@@ -42,6 +42,7 @@ test.each([
   ["the newest one of a certain cluster", "u/a@05 v/b@03 v/c@01", "v", "b", ["u"]],
   ["none without a manifest", "u/a@01 u/b@02!", undefined, "a", []],
   ["none that was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
+  ["the last backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
   ["none whose manifest is of something else", "u/a@01 u/b@02?", undefined, "a", []],
 ])("finds %s", async (_, words, clusterUid, name, others) => {
   const found = await findLatest(await storeOf(words), { ...X, clusterUid }, () => {});

@@ -99,9 +99,9 @@ describe("what is refused", () => {
   });
 
   test("of a deletion does not hold it for ever: the claims are kept", () => {
-    const deletion = { policy: "SnapshotThenDelete", finalBackup: "None", startedMs: NOW_MS - 700_000 } as const;
-    const refusals = [refusal({ kind: "FinalBackup" })];
-    expect(plan(observed(3, { cluster: { deletion }, refusals }))).toMatchObject({
+    const deletion = { policy: "SnapshotThenDelete", volumeBackups: [], startedMs: NOW_MS - 700_000 } as const;
+    const refusals = [refusal({ kind: "FinalBackup", ordinal: 0, purpose: "Compare" })];
+    expect(plan(observed(3, { cluster: { deletion }, refusals, statefulSet: undefined, pods: [] }))).toMatchObject({
       step: { kind: "RemoveFinalizer" },
       reason: "FinalBackupFailed",
     });

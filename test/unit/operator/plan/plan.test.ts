@@ -41,7 +41,7 @@ function withSuccessor(different: Partial<Observation> = {}): Observation {
   return observed(3, { members, pods: [pod(0), pod(1), waiting(2, "Lost")], ...different });
 }
 
-const DELETION = { policy: "SnapshotThenDelete", startedMs: NOW_MS - MINUTES_MS, finalBackup: "None" } as const;
+const DELETION = { policy: "SnapshotThenDelete", startedMs: NOW_MS - MINUTES_MS, volumeBackups: [] } as const;
 const deleting = (different: Partial<NonNullable<Observation["cluster"]["deletion"]>>): Observation["cluster"] => {
   return { ...observed(3).cluster, deletion: { ...DELETION, ...different } };
 };
@@ -87,35 +87,15 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         }),
         "RemoveFinalizer",
       ],
-      ["38: SnapshotThenDelete takes a last backup first", observed(3, { cluster: deleting({}) }), "FinalBackup"],
       [
-        "38: and waits for it",
-        observed(3, { cluster: deleting({ finalBackup: "Pending" }) }),
-        "Wait FinalBackup",
-        "since 2026-01-02T03:03:05Z",
+        "SnapshotThenDelete stops the pods before its backup",
+        observed(3, { cluster: deleting({}) }),
+        "ScaleStatefulSet 0",
       ],
-      ["38: then goes on as Delete", observed(3, { cluster: deleting({ finalBackup: "Done" }) }), "ScaleStatefulSet 0"],
       [
-        "38: a backup that failed keeps the claims",
-        observed(3, { cluster: deleting({ finalBackup: "Failed" }) }),
+        "--cascade=orphan deletes nothing",
+        observed(3, { cluster: deleting({ policy: "Delete", isOrphaning: true }) }),
         "RemoveFinalizer",
-        "no last backup could be taken: the claims are kept",
-      ],
-      [
-        "38: a backup that takes more than an hour, too",
-        observed(3, { cluster: deleting({ finalBackup: "Pending", startedMs: NOW_MS - 61 * MINUTES_MS }) }),
-        "RemoveFinalizer",
-      ],
-      [
-        "38: a dead cluster is given ten minutes",
-        observed(3, { cluster: deleting({}), members: undefined }),
-        "Wait FinalBackup",
-      ],
-      [
-        "38: and no more",
-        observed(3, { cluster: deleting({ startedMs: NOW_MS - 11 * MINUTES_MS }), members: undefined }),
-        "RemoveFinalizer",
-        "the claims are kept",
       ],
     ],
   ],

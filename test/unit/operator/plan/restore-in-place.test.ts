@@ -22,6 +22,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
     cluster,
     source: { kind: "Wait", reason: "", message: "" },
     leftClaims: [],
+    recorded: [],
     check: { kind: "Missing" },
     fetch: { kind: "NotBegun" },
   };

@@ -23,10 +23,16 @@ test("a scheduled backup knows its schedule and its time, and takes its snapshot
 
 test("the last backup goes where the spec says, outlives its cluster, and keeps its snapshot", () => {
   const cluster = etcdCluster({ deletionPolicy: "SnapshotThenDelete", finalBackup: { storeRef: { name: "s" } } });
-  const backup = finalBackup(cluster);
-  expect(backup?.spec).toEqual({ clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Retain" });
+  const backup = finalBackup(cluster, 1, "Final");
+  expect(backup?.spec).toEqual({
+    clusterRef: { name: "x" },
+    member: "x-1",
+    fromVolume: true,
+    storeRef: { name: "s" },
+    deletionPolicy: "Retain",
+  });
   expect(backup?.metadata).not.toHaveProperty("ownerReferences");
-  expect(finalBackup(etcdCluster())).toBeUndefined();
+  expect(finalBackup(etcdCluster(), 1, "Final")).toBeUndefined();
 });
 
 test("a restored cluster is what the template says, and begins with the snapshot", () => {

@@ -1,0 +1,48 @@
+import { ANNOTATIONS } from "../types/names.ts";
+import type { TlsMode } from "../types/tls-schema.ts";
+
+const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
+
+/** What a cluster records on its claims, because they outlive every other object. */
+export interface ClaimRecord {
+  /** Undefined if no claim has a record. */
+  readonly tlsMode: TlsMode | undefined;
+  readonly authorityDigest: string | undefined;
+  /** Names of the in-place restores that have completed on the data. */
+  readonly restores: readonly string[];
+}
+
+/** The part of a claim that holds the record. */
+export interface RecordingClaim {
+  readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
+}
+
+/** A merge patch that brings a claim's record up to date. */
+export interface RecordPatch {
+  readonly metadata: { readonly annotations: Readonly<Record<string, string>> };
+}
+
+/** Merges the records of several claims. If they disagree on TLS, the strictest mode counts. */
+export function readRecord(claims: readonly RecordingClaim[]): ClaimRecord {
+  const valuesOf = (key: string): readonly string[] => claims.flatMap((each) => each.metadata.annotations?.[key] ?? []);
+  const modes = valuesOf(ANNOTATIONS.tlsMode);
+  return {
+    tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
+    authorityDigest: valuesOf(ANNOTATIONS.authorityDigest)[0],
+    restores: valuesOf(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
+  };
+}
+
+/** The patch that writes the record on a claim; undefined if the claim has it already. */
+export function recordPatch(
+  { tlsMode, authorityDigest, restores }: ClaimRecord,
+  { metadata }: RecordingClaim,
+): RecordPatch | undefined {
+  const annotations: Readonly<Record<string, string>> = {
+    ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
+    ...(authorityDigest !== undefined && { [ANNOTATIONS.authorityDigest]: authorityDigest }),
+    ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
+  };
+  const isThere = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);
+  return isThere ? undefined : { metadata: { annotations } };
+}

@@ -1,0 +1,264 @@
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import type { EtcdBackup } from "../../../../operator/types/etcd-backup.ts";
+import type { EtcdClusterSpecInput } from "../../../../operator/types/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "../../../../operator/types/etcd-restore.ts";
+import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.ts";
+import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator-objects.ts";
+import { collectEvents, copyOf, deleteWith, recreateAll, type Cascade } from "./other-tools.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster, isWell } from "./situations.ts";
+import type { Resource } from "./stored-objects.ts";
+
+const SPEC = { replicas: 3, storage: { size: "1Gi" } } as const;
+const WITH_LAST_BACKUP = { deletionPolicy: "SnapshotThenDelete", finalBackup: { storeRef: { name: "s" } } } as const;
+
+let simulation: Simulation;
+let events: readonly string[];
+
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  events = collectEvents(simulation);
+});
+afterEach(() => simulation.stop());
+
+const backup = (name = "b") => simulation.objects.get("backups", name) as unknown as EtcdBackup;
+const restore = (name = "r") => simulation.objects.get("restores", name) as unknown as EtcdRestore;
+const uidsOf = (kind: Resource) => simulation.objects.list(kind).map(({ metadata }) => metadata.uid);
+const eventsOf = (reason: string) => events.filter((event) => event.startsWith(`${reason}: `));
+const untilWell = () => simulation.untilAtRest("the cluster is well", () => isWell(simulation));
+
+async function start(spec: EtcdClusterSpecInput): Promise<string> {
+  await healthyCluster(simulation, { ...SPEC, ...spec });
+  simulation.pace = Infinity;
+  return simulation.cluster().metadata.uid;
+}
+
+async function takeBackup(wanted = etcdBackup()): Promise<void> {
+  simulation.objects.create("backups", wanted);
+  await simulation.untilAtRest("it is verified", () => backup().status?.phase === "Verified");
+}
+
+/** Gives the reason with which the restore completes. */
+async function restoreInPlace(name = "r", spec: object = {}): Promise<string | undefined> {
+  simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true, ...spec }, name));
+  await simulation.untilAtRest("it ends", () => restore(name).status?.phase === "Completed" && isWell(simulation));
+  return findCondition(restore(name).status?.conditions, "Complete")?.reason;
+}
+
+async function deleteCluster(cascade: Cascade): Promise<void> {
+  deleteWith(simulation, "clusters", "x", cascade);
+  await simulation.untilAtRest("it is gone", () => simulation.objects.list("clusters").length === 0);
+}
+
+async function adopt(formerUid: string): Promise<void> {
+  await simulation.untilAtRest("the status names the step", () => {
+    const message = findCondition(simulation.cluster().status?.conditions, "Ready")?.message;
+    return message?.includes(`spec.bootstrap.adopt to ${formerUid}`) === true;
+  });
+  simulation.objects.patch("clusters", "x", { spec: { bootstrap: { adopt: formerUid } } });
+  await untilWell();
+}
+
+describe("an in-place restore that is created again", () => {
+  beforeEach(async () => {
+    await start(PLAIN);
+    await takeBackup();
+  });
+
+  test.each([
+    ["backupRef", {}],
+    ["latest", { source: { latest: { storeRef: { name: "s" } } } }],
+  ])("does nothing with source.%s, and another name runs", async (_, spec) => {
+    expect(await restoreInPlace("r", spec)).toBe("RestoreCompleted");
+    const [{ clusterID } = {}, pods] = [simulation.cluster().status, uidsOf("pods")];
+    simulation.objects.delete("restores", "r");
+    expect(await restoreInPlace("r", spec)).toBe("AlreadyRestored");
+    expect(restore().status?.message).toContain("another name");
+    expect(simulation.cluster().status?.clusterID).toBe(clusterID);
+    expect(pods).toEqual(expect.arrayContaining([...uidsOf("pods")]));
+    expect(await restoreInPlace("r2", spec)).toBe("RestoreCompleted");
+    expect(simulation.cluster().status?.clusterID).not.toBe(clusterID);
+    simulation.objects.delete("restores", "r");
+    expect(await restoreInPlace("r", spec)).toBe("AlreadyRestored");
+  });
+
+  test("does nothing after the first disk was replaced", async () => {
+    await restoreInPlace();
+    simulation.objects.delete("restores", "r");
+    simulation.objects.delete("claims", "data-x-0");
+    simulation.objects.delete("pods", "x-0");
+    await untilWell();
+    expect(simulation.objects.get("claims", "data-x-0").metadata).toMatchObject({
+      annotations: { [ANNOTATIONS.completedRestores]: "r" },
+    });
+    expect(await restoreInPlace()).toBe("AlreadyRestored");
+  });
+
+  test("runs if it failed the first time", async () => {
+    simulation.nature.jobs.isFetchDamaged = true;
+    simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
+    await simulation.untilAtRest("it fails", () => restore().status?.phase === "Failed" && isWell(simulation));
+    simulation.objects.delete("restores", "r");
+    simulation.nature.jobs.isFetchDamaged = false;
+    expect(await restoreInPlace()).toBe("RestoreCompleted");
+  });
+});
+
+describe("a deletion", () => {
+  test.each(["background", "foreground"] as const)(
+    "with --cascade=%s takes the last backup after the pods have stopped, and then deletes the claims",
+    async (cascade) => {
+      const name = finalBackupName("x", await start({ ...PLAIN, ...WITH_LAST_BACKUP }));
+      await deleteCluster(cascade);
+      expect(simulation.objects.list("backups")).toMatchObject([{ metadata: { name }, status: { phase: "Verified" } }]);
+      expect([...simulation.nature.jobs.stored]).toEqual([backup(name).status?.key]);
+      const at = (line: RegExp): number => simulation.story.findIndex((each) => line.test(each));
+      expect(at(/x-0 stops$/)).toBeLessThan(at(/^added EtcdBackup /));
+      expect(at(new RegExp(`${name}-upload is complete`))).toBeLessThan(at(/^deleted PersistentVolumeClaim/));
+      expect(uidsOf("claims")).toEqual([]);
+    },
+  );
+
+  test.each(["VolumeUnreadable", "StoreRefused"] as const)(
+    "keeps the claims after %s, and says so",
+    async (failure) => {
+      await start({ ...PLAIN, ...WITH_LAST_BACKUP });
+      const claims = uidsOf("claims");
+      simulation.nature.jobs.volumeFailure = failure;
+      await deleteCluster("foreground");
+      expect(uidsOf("claims")).toEqual(claims);
+      expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringMatching(/block 7 is bad.*the claims are kept/)]);
+    },
+  );
+
+  test("ends and keeps the claims if a quota refuses the Job", async () => {
+    await start({ ...PLAIN, ...WITH_LAST_BACKUP });
+    const quota = new KubeError({ kind: "Forbidden" }, "exceeded quota: count/jobs.batch", { status: 403 });
+    simulation.kube.refuse = ({ kind }) => (kind === "Job" ? quota : undefined);
+    simulation.disturb = () => simulation.passTime(30_000);
+    await deleteCluster("foreground");
+    expect(uidsOf("claims")).toHaveLength(3);
+    expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringContaining("exceeded quota")]);
+  });
+
+  test.each([{ deletionPolicy: "Delete" } as const, WITH_LAST_BACKUP])(
+    "with --cascade=orphan and $deletionPolicy deletes nothing, and the same manifest takes everything back",
+    async (policy) => {
+      const formerUid = await start(policy);
+      const kinds = ["claims", "secrets", "services", "serviceAccounts", "disruptionBudgets"] as const;
+      const [{ clusterID } = {}, kept, pods] = [simulation.cluster().status, kinds.map(uidsOf), uidsOf("pods")];
+      await deleteCluster("orphan");
+      expect(simulation.objects.list("claims").filter(({ metadata }) => metadata.deletionTimestamp)).toEqual([]);
+      simulation.objects.create("clusters", etcdCluster({ ...SPEC, ...policy }));
+      await simulation.lives({ bootstrap: { adopt: "a-typo" } });
+      expect(uidsOf("pods")).toEqual(pods);
+      await simulation.lives({ bootstrap: null });
+      await adopt(formerUid);
+      expect(kinds.map(uidsOf)).toEqual(kept);
+      expect(simulation.cluster().status).toMatchObject({ clusterID, tls: { mode: "Required" } });
+      expect(eventsOf("TlsChanged")).toEqual([]);
+      await deleteCluster("background");
+      expect(kinds.flatMap(uidsOf)).toEqual([]);
+    },
+  );
+
+  test("of an EtcdUser with --cascade=orphan keeps the user in etcd", async () => {
+    await start({ replicas: 1 });
+    simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
+    await simulation.lives();
+    deleteWith(simulation, "users", "shop", "orphan");
+    await simulation.untilAtRest("it is gone", () => uidsOf("users").length === 0);
+    expect([...simulation.members.rafts.values()][0]?.users.userNames).toContain("shop");
+  });
+});
+
+describe("adopted volumes", () => {
+  async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput, change = (): void => {}) {
+    const formerUid = await start({ replicas: 1, ...before });
+    await deleteCluster("background");
+    change();
+    simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1, ...after }));
+    await adopt(formerUid);
+    return simulation.cluster().status?.tls;
+  }
+
+  test("keep Required, and the status says that clients need the new Secret", async () => {
+    const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {});
+    expect(tls).toMatchObject({
+      mode: "Required",
+      notice: expect.stringContaining("new Secret x-connection") as string,
+    });
+    expect(eventsOf("TlsChanged")).toHaveLength(1);
+    await simulation.lives({ bootstrap: null });
+    expect(simulation.cluster().status?.tls?.notice).toBeUndefined();
+  });
+
+  test("keep Disabled", async () => {
+    expect(await deleteAndAdopt(PLAIN, {})).toEqual({ mode: "Disabled" });
+  });
+
+  test("take the mode that the spec names", async () => {
+    expect((await deleteAndAdopt({}, { tls: { mode: "Optional" } }))?.mode).toBe("Optional");
+  });
+
+  test("without a record get Optional, and a warning", async () => {
+    const forget = () => simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
+    expect((await deleteAndAdopt({}, {}, forget))?.mode).toBe("Optional");
+    expect(eventsOf("TlsChanged")).toEqual([expect.stringContaining("set spec.tls.mode")]);
+  });
+});
+
+describe("objects that are created again with new UIDs", () => {
+  test("are taken back by one step, and no backup or restore runs twice", async () => {
+    const formerUid = await start({});
+    simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
+    await takeBackup();
+    await restoreInPlace();
+    const secrets = () => simulation.objects.list("secrets").map((secret) => secret["data"]);
+    const [{ clusterID } = {}, { status }, data] = [simulation.cluster().status, backup(), secrets()];
+    await recreateAll(simulation);
+    await adopt(formerUid);
+    expect(simulation.cluster().status).toMatchObject({ clusterID, tls: { mode: "Required" } });
+    expect(secrets()).toEqual(data);
+    expect(simulation.objects.get("secrets", "shop").metadata.ownerReferences).toMatchObject([
+      { uid: uidsOf("users")[0] },
+    ]);
+    expect(backup().status).toEqual(status);
+    expect(simulation.nature.jobs.everStored).toBe(1);
+    expect(findCondition(restore().status?.conditions, "Complete")?.reason).toBe("AlreadyRestored");
+  });
+
+  test("a cluster that a restore made adopts its volumes, although its spec names the snapshot", async () => {
+    const formerUid = await start({ ...PLAIN, bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } });
+    const { clusterID } = simulation.cluster().status ?? {};
+    await recreateAll(simulation);
+    await adopt(formerUid);
+    expect(simulation.cluster().status?.clusterID).toBe(clusterID);
+  });
+
+  test("a copy of a backup under another name is a new backup", async () => {
+    await start({ ...PLAIN, replicas: 1 });
+    await takeBackup();
+    const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
+    simulation.objects.create("backups", { ...copy, metadata: { ...copy.metadata, name: "c" } });
+    await simulation.untilAtRest("it is verified", () => backup("c").status?.phase === "Verified");
+    expect(simulation.nature.jobs.stored.size).toBe(2);
+  });
+
+  test("deleting the copy of another namespace's backup keeps that snapshot", async () => {
+    await start({ ...PLAIN, replicas: 1 });
+    await takeBackup(etcdBackup({ deletionPolicy: "Retain" }));
+    const text = JSON.stringify(copyOf(simulation.objects.get("backups", "b"))).replaceAll("ns/x/", "other/x/");
+    simulation.objects.delete("backups", "b");
+    simulation.objects.create("backups", JSON.parse(text.replace('"Retain"', '"Delete"')) as object);
+    await simulation.lives();
+    const key = backup().status?.key ?? "";
+    expect(key).toMatch(/^other\//);
+    simulation.nature.jobs.stored.add(key);
+    simulation.objects.delete("backups", "b");
+    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.nature.jobs.stored).toContain(key);
+  });
+});
