@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -20,10 +20,12 @@ export async function followRunbook(
   const commands = RUNBOOK_COMMANDS.get(link);
   if (commands === undefined) throw new Error(`there are no commands at ${link}`);
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-runbook-"));
-  const script = `kubectl() { "${kubectlPath}" --namespace=${test.namespace} "$@"; }\n${commands}`;
-  const PATH = `${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
+  // A program and not a shell function, so that `kill $!` ends a port-forward.
+  const kubectl = `#!/bin/sh\nexec "${kubectlPath}" --namespace=${test.namespace} "$@"\n`;
+  writeFileSync(join(folder.path, "kubectl"), kubectl, { mode: 0o755 });
+  const PATH = `${folder.path}:${etcdBinaries()}:${process.env["PATH"] ?? ""}`;
   const env = { HOME: folder.path, PATH, KUBECONFIG: kubeconfigPath, NAME: "x", ...variables };
-  const { stdout } = await promisify(execFile)("sh", ["-euc", script], { env, cwd: folder.path, timeout: LIMIT_MS });
+  const { stdout } = await promisify(execFile)("sh", ["-euc", commands], { env, cwd: folder.path, timeout: LIMIT_MS });
   return stdout.trim();
 }
 

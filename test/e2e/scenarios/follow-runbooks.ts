@@ -1,7 +1,6 @@
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
 import { RUNBOOK_COMMANDS } from "../../support/runbook-pages.ts";
-import { waitUntil } from "../../support/wait-until.ts";
 import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
@@ -9,7 +8,6 @@ import type { TestCase } from "../harness/test-case.ts";
 const SPEC = {
   replicas: 1,
   storage: { size: "1Gi" },
-  server: { quotaBackendBytes: "2Mi" },
   image: { pullPolicy: "Never" },
   tls: { mode: "Disabled" },
 } as const;
@@ -26,7 +24,6 @@ export const followRunbooks: Scenario = {
     await patch(test, { tls: { mode: "Disabled" } });
     await mend(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
     await test.kubectl("delete", "pvc", "data-x-0", "--wait=false");
-    // New members replay the writes that filled the former quota.
     await patch(test, { server: { quotaBackendBytes: "64Mi" } });
     await mend(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
 
@@ -48,10 +45,6 @@ async function troubleByClients(test: TestCase): Promise<void> {
   await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
   const client = new Client({ endpoints: [endpoint] });
   try {
-    const put = (): Promise<unknown> => client.kv.put({ key: Buffer.from("k"), value: Buffer.alloc(200_000) });
-    await waitUntil("a write is refused", () => put().then(() => undefined, String));
-    await mend(test, "NoSpace", "no-space.md#free-space", variables);
-    await put();
     const { member } = await client.cluster.memberAdd({ peerURLs: ["http://192.0.2.1:2380"], isLearner: true });
     await mend(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
     await client.auth.userAdd({ name: "root", password: "secret" });

@@ -1,0 +1,36 @@
+import { Client } from "../../../server/client/client.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { followRunbook, untilReason } from "../harness/follow-runbook.ts";
+import type { Scenario } from "../harness/scenario.ts";
+
+const QUOTA_BYTES = 2 * 1024 * 1024;
+
+/** Three members reach their quota. The user's etcdctl reaches only one of them, as through the Service. */
+export const noSpace: Scenario = {
+  id: "no-space",
+  title: "the NoSpace runbook on three members",
+  run: async (test) => {
+    const spec = { replicas: 3, server: { quotaBackendBytes: "2Mi" }, tls: { mode: "Disabled" } } as const;
+    const cluster = await test.createCluster("x", spec, { writesPerSecond: 0 });
+    await cluster.settled(3);
+    const endpoint = `http://${(await cluster.pod(0)).status?.podIP ?? ""}:2379`;
+    const client = new Client({ endpoints: [endpoint] });
+    try {
+      const put = (): Promise<unknown> => client.kv.put({ key: Buffer.from("k"), value: Buffer.alloc(200_000) });
+      await waitUntil("a write is refused", () => put().then(() => undefined, String));
+      await untilReason(test, "Ready", "NoSpace");
+      await followRunbook(test, "no-space.md#free-space", { ETCDCTL_ENDPOINTS: endpoint });
+      await untilReason(test, "Ready", "ClusterAvailable");
+      for (let n = 0; n < 3; n++) await put();
+      for (const member of await cluster.serving()) {
+        const { dbSize, errors } = await member.client.maintenance.status({});
+        test.check(
+          dbSize < QUOTA_BYTES / 2 && errors.length === 0,
+          `${member.name} has ${String(dbSize)} bytes and no alarm`,
+        );
+      }
+    } finally {
+      client.close();
+    }
+  },
+};
