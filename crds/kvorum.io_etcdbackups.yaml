@@ -126,6 +126,14 @@ spec:
                   type: integer
                   format: int64
                   description: The raft term of the member when the snapshot was taken.
+                raftIndex:
+                  type: integer
+                  format: int64
+                  description: The last log entry that the snapshot holds.
+                logTrouble:
+                  type: string
+                  maxLength: 4096
+                  description: "With fromVolume: why the member's last writes may be missing."
                 uri:
                   type: string
                   maxLength: 4096

@@ -2,6 +2,7 @@ import type { claimKind, podKind, statefulSetKind } from "../kube/kinds.ts";
 import { keyOf, keyText } from "../kube/object-key.ts";
 import type { Claim, Pod, StatefulSet } from "../plan/observation.ts";
 import { isOfLife } from "../resources/pod-template.ts";
+import { needsRestart } from "../resources/restart-request.ts";
 import { isFromTemplate } from "../resources/template-hash.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
@@ -84,17 +85,26 @@ export function observedPod(
   const ready = pod.status?.conditions?.find(({ type }) => type === "Ready");
   const since = ready?.lastTransitionTime ?? creationTimestamp;
   const trouble = kubeletTrouble(pod);
+  const withdrawnAt = pod.metadata.annotations?.[ANNOTATIONS.withdrawnAt];
   return {
     ordinal,
     name,
     uid,
     terminating: deletionTimestamp !== undefined,
     ready: ready?.status === "True" && deletionTimestamp === undefined,
-    upToDate: isFromTemplate(pod.metadata, set?.spec?.template),
-    sinceMs: since === undefined ? 0 : Date.parse(since),
+    upToDate: isFromTemplate(pod.metadata, set?.spec?.template) && !needsRestart(pod, set),
+    sinceMs: deletedMs(pod) ?? (since === undefined ? 0 : Date.parse(since)),
     ...(trouble !== undefined && { trouble }),
+    ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
     ...(!isOfLife(pod, lifeOf(cluster)) && { isFormer: true }),
   };
+}
+
+/** The deletion timestamp is the end of the grace period. The kubelet may call the pod ready until then. */
+function deletedMs({ metadata: { deletionTimestamp, deletionGracePeriodSeconds = 0 } }: StoredPod): number | undefined {
+  return deletionTimestamp === undefined
+    ? undefined
+    : Date.parse(deletionTimestamp) - deletionGracePeriodSeconds * 1000;
 }
 
 /** A claim as the plan sees it. */

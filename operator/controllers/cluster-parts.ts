@@ -10,6 +10,7 @@ import {
   serviceAccountKind,
   serviceKind,
   statefulSetKind,
+  podKind,
 } from "../kube/kinds.ts";
 import type { KubeObject } from "../kube/kube-object.ts";
 import { type ObjectKey, keyText } from "../kube/object-key.ts";
@@ -54,7 +55,7 @@ function podsWithoutCertificate(
 
 function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {
   if (part.kind === "PersistentVolumeClaim") return part.growth ? "Different" : "AsWanted";
-  if (part.kind === "ClaimRecord") return part.patch ? "Unconfirmed" : "AsWanted";
+  if (part.kind === "ClaimRecord" || part.kind === "Pod") return part.patch ? "Unconfirmed" : "AsWanted";
   if (part.kind === "Secret")
     return part.certificate
       ? certificateState(world, cluster, part.certificate)
@@ -78,6 +79,10 @@ function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
 export async function applyPart(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
   const place = placeOf(cluster, part);
   const { client, informers, applier } = world;
+  if (part.kind === "Pod") {
+    if (part.patch) informers.pods.remember(await client.mergePatch(podKind, place, part.patch, BRIEFLY));
+    return;
+  }
   if (part.kind === "PersistentVolumeClaim" || part.kind === "ClaimRecord") {
     const patch = part.kind === "ClaimRecord" ? part.patch : part.growth;
     if (patch) informers.claims.remember(await client.mergePatch(claimKind, place, patch, BRIEFLY));
@@ -107,7 +112,10 @@ interface Store {
   readonly informer: Pick<Informer<KubeObject>, "get" | "remember">;
 }
 
-function storeOf({ informers }: ControllerWorld, { kind }: Exclude<WantedPart, { readonly kind: "Secret" }>): Store {
+function storeOf(
+  { informers }: ControllerWorld,
+  { kind }: Exclude<WantedPart, { readonly kind: "Secret" | "Pod" }>,
+): Store {
   switch (kind) {
     case "ServiceAccount":
       return store(serviceAccountKind, informers.serviceAccounts);

@@ -24,6 +24,7 @@ import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { isRefusal } from "./refusal-of.ts";
+import { reportConditions } from "./report-conditions.ts";
 
 /** What a backup waits for usually changes with an event; this is for what does not. */
 const LOOK_AGAIN_MS = 30_000;
@@ -139,9 +140,13 @@ export class EtcdBackupController {
     return undefined;
   }
 
-  #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
+  async #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
     const { client, informers } = this.#world;
-    return patchStatus(client, backupKind, backup, status, informers.backups);
+    return reportConditions(
+      this.#world,
+      backup,
+      await patchStatus(client, backupKind, backup, status, informers.backups),
+    );
   }
 
   /** Whoever follows a recovery looks at the cluster, not at its backups. */

@@ -11,6 +11,7 @@ import { scheduledBackup } from "../resources/requested-backup.ts";
 import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import { EVENT_REASONS, type EventReason } from "../types/event-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";
+import { reportConditions } from "./report-conditions.ts";
 import { observeSchedule } from "./schedule-observation.ts";
 
 /** Begins the backups of each schedule when they are due, one at a time, and deletes those beyond its retention. */
@@ -32,6 +33,7 @@ export class EtcdBackupScheduleController {
     // Once more: the backup that has just been made is active.
     const status = scheduleStatus({ ...observeSchedule(this.#world, schedule), times: observed.times }, decision);
     const written = await patchStatus(client, backupScheduleKind, schedule, status, informers.schedules);
+    reportConditions(this.#world, schedule, written);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     await this.#retain(written, observed);
     return { requeueAfterMs: untilNextLookMs(observed) };

@@ -23,6 +23,7 @@ import { observeCluster, type Observed } from "./observe-cluster.ts";
 import { RecentAnswers } from "./recent-answers.ts";
 import { RefusalMemory } from "./refusal-memory.ts";
 import { refusalOf, type RefusalWords } from "./refusal-of.ts";
+import { reportConditions } from "./report-conditions.ts";
 import { SilenceMemory } from "./silence-memory.ts";
 import { StepError } from "./step-error.ts";
 import { StepMemory } from "./step-memory.ts";
@@ -94,6 +95,7 @@ export class EtcdClusterController {
       },
     );
     for (const event of clusterEvents(observation, decision, cluster, status)) this.#emit(cluster, event);
+    reportConditions(this.#world, cluster, written);
     const { namespace, name } = cluster.metadata;
     clusterMetrics.set(namespace, name, clusterSample(written, observation.nowMs));
     return written;

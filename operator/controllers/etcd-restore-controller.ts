@@ -19,6 +19,7 @@ import type { EtcdRestore, EtcdRestoreStatus } from "../types/etcd-restore.ts";
 import { EVENT_REASONS, type EventReason } from "../types/event-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { isRefusal } from "./refusal-of.ts";
+import { reportConditions } from "./report-conditions.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 
@@ -128,9 +129,13 @@ export class EtcdRestoreController {
     );
   }
 
-  #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
+  async #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
     const { client, informers } = this.#world;
-    return patchStatus(client, restoreKind, restore, status, informers.restores);
+    return reportConditions(
+      this.#world,
+      restore,
+      await patchStatus(client, restoreKind, restore, status, informers.restores),
+    );
   }
 
   #emit(regarding: EtcdRestore, reason: EventReason, note: string): void {

@@ -17,6 +17,7 @@ import type { UserReason } from "../types/user-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
 import { RecentAnswers } from "./recent-answers.ts";
+import { reportConditions } from "./report-conditions.ts";
 import { changeUser, lookAtAccount, setPassword } from "./user-account.ts";
 import { observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
@@ -152,9 +153,9 @@ export class EtcdUserController {
     if (REFUSALS.has(reason)) this.#emit(written, "UserRefused", message);
   }
 
-  #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
+  async #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
     const { client, informers } = this.#world;
-    return patchStatus(client, userKind, user, status, informers.users);
+    return reportConditions(this.#world, user, await patchStatus(client, userKind, user, status, informers.users));
   }
 
   #wasSeen(user: EtcdUser, cluster: EtcdCluster): boolean {

@@ -10,6 +10,7 @@ import type { EtcdUser } from "../types/etcd-user.ts";
 import { FINALIZERS } from "../types/names.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { isOwnerless } from "./own-object.ts";
+import { reportConditions } from "./report-conditions.ts";
 import { changeUser, lookAtAccount } from "./user-account.ts";
 import { clusterOf } from "./user-observation.ts";
 
@@ -31,7 +32,7 @@ export async function removeUser(world: ControllerWorld, user: EtcdUser): Promis
   }
   if (step.kind === "Wait") {
     const status = userStatus(user, { reason: "Deleting", message: step.message }, clock.unixMs());
-    await patchStatus(client, userKind, user, status, informers.users);
+    reportConditions(world, user, await patchStatus(client, userKind, user, status, informers.users));
     return { requeueAfterMs: LOOK_AGAIN_MS };
   }
   await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isWanted: false }, informers.users);

@@ -3,6 +3,7 @@ import { keyText } from "../kube/object-key.ts";
 import { votersToKeep } from "../plan/disruption.ts";
 import type { OutsideAddress } from "../resources/outside-addresses.ts";
 import { isOfLife } from "../resources/pod-template.ts";
+import { restartBaseline } from "../resources/restart-request.ts";
 import { tlsModeOf } from "../resources/tls-mode.ts";
 import type { StatefulSetState } from "../resources/stateful-set.ts";
 import type { TemplateChange } from "../resources/template-change.ts";
@@ -21,6 +22,7 @@ import { objectNames } from "./object-names.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 import { usesTls } from "./observe-tls.ts";
 import { ownObject } from "./own-object.ts";
+import { selectsServing, servingParts } from "./serving-labels.ts";
 
 /** What decides about the objects beside the spec. */
 export interface WantedBy {
@@ -58,6 +60,7 @@ export function wantedParts(
     selectsLife: pods.every(
       ({ pod }) => pod.metadata.labels?.[LABELS.life] !== undefined || !isOfLife(pod, lifeOf(cluster)),
     ),
+    selectsServing: selectsServing(objects),
     isRestricted,
     areMetricsOpen: areMetricsOpen(world, cluster),
     spareSecrets: secrets.spare,
@@ -75,7 +78,11 @@ export function wantedParts(
         }
       : undefined,
   });
-  return [...parts, ...recordParts(world, cluster, objects, tlsMode)];
+  return [
+    ...servingParts(cluster, objects, world.clock.unixMs()),
+    ...parts,
+    ...recordParts(world, cluster, objects, tlsMode),
+  ];
 }
 
 function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): boolean {
@@ -90,12 +97,14 @@ function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): b
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
 }
 
-function stateOf({ spec }: StoredStatefulSet, { by, last, settled }: TemplateChange): StatefulSetState {
+function stateOf(set: StoredStatefulSet, { by, last, settled }: TemplateChange): StatefulSetState {
+  const { spec } = set;
   const claimSize = spec?.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.["storage"];
   return {
     replicas: spec?.replicas ?? 0,
     cause: by === "None" ? last : by,
     settled,
+    restartBaseline: restartBaseline(set),
     ...(claimSize !== undefined && { claimSize }),
   };
 }

@@ -29,6 +29,8 @@ export interface EventNotice {
   /** What was done about it, in one CamelCase word. */
   readonly action: string;
   readonly note: string;
+  /** Events that name a budget have a rate limit of their own, so that they do not crowd out the others. */
+  readonly budget?: string;
 }
 
 /** What a recorder works with. */
@@ -70,7 +72,7 @@ export class EventRecorder {
     const known = this.#series.get(key);
     if (known && nowMs - known.lastMs < SERIES_MS) return this.#repeat(known, nowMs);
     known?.timer?.cancel();
-    if (!this.#bucket(notice.regarding.metadata.uid ?? "", nowMs).tryTake(nowMs)) {
+    if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.budget ?? ""}`, nowMs).tryTake(nowMs)) {
       return this.#options.onDropped(notice, "too many events of one object");
     }
     const name = this.#name(notice.regarding.metadata.name);

@@ -60,20 +60,22 @@ export function complaint(observation: Observation, ordinal: number): string {
   if (!pod) return `${name} has no pod${inBrackets(observation.statefulSet?.trouble)}`;
   const { process, sinceMs, trouble } = pod;
   if (pod.terminating) return `${name} is being deleted`;
+  // While the kubelet still calls the pod ready, its time is not that of the trouble.
+  const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
     case "Unreachable":
       // Of a container that does not run its kubelet knows more.
-      return `${name} does not answer, not ready ${since(sinceMs)}${inBrackets(trouble ?? process.message)}`;
+      return `${name} does not answer${pod.ready ? "" : `, not ready${when}`}${inBrackets(trouble ?? process.message)}`;
     case "Waiting":
       return `${name} ${VOLUME[process.volume]}${inBrackets(process.message)}`;
     case "Starting":
-      return `${name} is not ready ${since(sinceMs)}: ${process.message ?? "it is starting"}`;
+      return `${name} is not ready${when}: ${process.message ?? "it is starting"}`;
     case "LoginRequired":
       return `${name} wants a login, because authentication is on`;
     case "Running":
       return process.healthy
-        ? `${name} is not ready ${since(sinceMs)}`
-        : `${name} is unhealthy ${since(sinceMs)}${inBrackets(process.errors[0])}`;
+        ? `${name} is not ready${when}`
+        : `${name} is unhealthy${when}${inBrackets(process.errors[0])}`;
   }
 }
 

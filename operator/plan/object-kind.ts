@@ -7,6 +7,8 @@ export type ObjectKind =
   | "NetworkPolicy"
   | "PodDisruptionBudget"
   | "StatefulSet"
+  /** The label by which the client Service selects a pod. */
+  | "Pod"
   | "PersistentVolumeClaim"
   /** The annotations of a claim. They are apart from its size, so that a refused expansion does not block them. */
   | "ClaimRecord";

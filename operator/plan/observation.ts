@@ -232,10 +232,12 @@ export interface Pod {
   readonly ready: boolean;
   /** Whether it was made from the template of now (its controller-revision-hash is the StatefulSet's update revision). */
   readonly upToDate: boolean;
-  /** Since when it is ready, or not ready: the last change of its Ready condition, else its creation. */
+  /** Since when it is ready, or not ready: the last change of its Ready condition, else its creation. Once it is deleted, its deletion. */
   readonly sinceMs: number;
   /** Since when it has not answered this operator while its container runs. */
   readonly silentSinceMs?: number;
+  /** When it was taken out of the client Service, because its member is about to be removed. */
+  readonly withdrawnMs?: number;
   /** Why its container does not run, in its kubelet's words, as long as it does not. */
   readonly trouble?: string;
   /** Whether it was made for data that are not the cluster's any more, by a restore in place. */

@@ -1,3 +1,4 @@
+import { podName } from "../types/names.ts";
 import { RETRY_MS, act, operation, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import { complaint, isHealthy, leaderOf, podAt } from "./member-pod.ts";
@@ -8,6 +9,8 @@ import { survivesRestart } from "./restart-outdated.ts";
 
 /** So long a pod that was restarted may take to be ready before the rollout is said to be stalled. It waits on either way. */
 const STALLED_AFTER_MS = 120_000;
+/** The same for a pod that pulls its image or loads its data, and reports no trouble. A Deployment has this deadline too. */
+const SLOW_START_MS = 600_000;
 
 /**
  * Pods that are out of date are restarted one by one, followers first, the leader last and after it handed over. All
@@ -44,10 +47,26 @@ function halt(observation: Quorate): Decision | undefined {
   });
   if (sick?.ordinal === undefined) return undefined;
   const inFlight = latched.operation;
-  const sinceMs = podAt(observation, sick.ordinal)?.sinceMs ?? inFlight?.startedMs ?? nowMs;
-  const isStalled = nowMs - sinceMs >= STALLED_AFTER_MS;
+  const pod = podAt(observation, sick.ordinal);
+  const isStalled =
+    nowMs - troubledSinceMs(observation, sick.ordinal) >= (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
   const message = `the rollout ${isStalled ? "is halted" : "waits"}: ${complaint(observation, sick.ordinal)}`;
   return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.process, inFlight);
+}
+
+/** The Ready condition lags. While it is True, its time says since when the pod was well, and only the status knows more. */
+function troubledSinceMs(observation: Quorate, ordinal: number): number {
+  const { nowMs, latched, cluster } = observation;
+  const pod = podAt(observation, ordinal);
+  if (pod && !pod.ready) return pod.sinceMs;
+  const row = latched.members?.find(({ name }) => name === podName(cluster.name, ordinal));
+  const since = row?.healthy === false ? (row.lastContactTime ?? row.lastTransitionTime) : undefined;
+  return since === undefined ? nowMs : Date.parse(since);
+}
+
+function isStarting({ process, trouble, silentSinceMs, terminating, upToDate }: Pod): boolean {
+  if (trouble !== undefined || terminating || !upToDate) return false;
+  return process.kind === "Starting" || (process.kind === "Unreachable" && silentSinceMs === undefined);
 }
 
 function restartNext(observation: Quorate, outdated: readonly Outdated[]): Decision | undefined {

@@ -1,6 +1,6 @@
 import { lifeLabels } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { clientServiceName, memberSelector, PORTS } from "../types/names.ts";
+import { clientServiceName, memberSelector, PORTS, LABELS } from "../types/names.ts";
 import type { Service } from "./kubernetes-objects.ts";
 import { metaOf } from "./written-meta.ts";
 
@@ -8,7 +8,7 @@ import { metaOf } from "./written-meta.ts";
  * Tells Kubernetes to lead clients to the members that serve: ready ones, which learners never are. What the spec leaves out is not
  * written: a node port, or the class of a load balancer, is then whoever's who chose it.
  */
-export function clientService(cluster: EtcdCluster, selectsLife = true): Service {
+export function clientService(cluster: EtcdCluster, selectsLife = true, selectsServing = false): Service {
   const { name } = cluster.metadata;
   const { type = "ClusterIP", annotations, labels, nodePort, ...passedOn } = cluster.spec.service ?? {};
   const metadata = metaOf(cluster, clientServiceName(name));
@@ -19,7 +19,11 @@ export function clientService(cluster: EtcdCluster, selectsLife = true): Service
     metadata: { ...metadata, labels: { ...labels, ...metadata.labels }, ...(annotations && { annotations }) },
     spec: {
       type,
-      selector: { ...memberSelector(name), ...(selectsLife && lifeLabels(cluster)) },
+      selector: {
+        ...memberSelector(name),
+        ...(selectsLife && lifeLabels(cluster)),
+        ...(selectsServing && { [LABELS.serving]: "true" }),
+      },
       ports: [{ ...port, ...(nodePort !== undefined && { nodePort }) }],
       ...passedOn,
     },

@@ -1,9 +1,10 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { ANNOTATIONS, memberSelector, peerServiceName, statefulSetName } from "../types/names.ts";
-import type { StatefulSet } from "./kubernetes-objects.ts";
+import { ANNOTATIONS, memberSelector, peerServiceName, statefulSetName, LABELS } from "../types/names.ts";
+import type { StatefulSet, PodTemplate } from "./kubernetes-objects.ts";
 import { claimTemplate } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
 import { podTemplate, type SettledParts } from "./pod-template.ts";
+import { restartBaseline } from "./restart-request.ts";
 import { templateSource, type RolloutCause } from "./template-source.ts";
 import { metaOf } from "./written-meta.ts";
 
@@ -16,6 +17,8 @@ export interface StatefulSetState {
   readonly settled?: SettledParts;
   /** Who changed the template last; the spec if nothing is said. */
   readonly cause?: RolloutCause;
+  /** See `restartBaseline`. */
+  readonly restartBaseline?: string;
 }
 
 /** Tells Kubernetes to keep a cluster's pods and claims by number, and to leave all decisions about them to the operator. */
@@ -29,6 +32,7 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
       annotations: {
         [ANNOTATIONS.templateSource]: templateSource(cluster, state.settled?.tlsMode),
         [ANNOTATIONS.rolloutCause]: state.cause ?? "Spec",
+        [ANNOTATIONS.restartBaseline]: state.restartBaseline ?? restartBaseline(undefined),
       },
     },
     spec: {
@@ -43,8 +47,14 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
       // not take the data along, whatever deletionPolicy says about the cluster.
       persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain", whenScaled: "Retain" },
       selector: { matchLabels: memberSelector(name) },
-      template: podTemplate(cluster, platform, state.settled),
+      template: withServingLabel(podTemplate(cluster, platform, state.settled)),
       volumeClaimTemplates: [claimTemplate(cluster, state.claimSize ?? String(cluster.spec.storage.size))],
     },
   };
+}
+
+/** The label is not part of the template's hash, so it restarts no pod. */
+function withServingLabel(template: PodTemplate): PodTemplate {
+  const { metadata } = template;
+  return { ...template, metadata: { ...metadata, labels: { ...metadata.labels, [LABELS.serving]: "true" } } };
 }

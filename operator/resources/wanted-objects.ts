@@ -38,6 +38,8 @@ export interface ClusterState {
   readonly claims: readonly NamedClaim[];
   /** Whether the client Service may select pods by their life: those of earlier releases lack the label. */
   readonly selectsLife: boolean;
+  /** Whether it may leave out the members that are about to be removed. */
+  readonly selectsServing: boolean;
   /** How many pods have to stay ready when some are evicted. */
   readonly minAvailable: number;
   readonly names: { readonly account: string; readonly budget: string };
@@ -75,6 +77,8 @@ export type WantedPart =
   | { readonly kind: "StatefulSet"; readonly name: string; readonly object: StatefulSet }
   /** Without a patch it is up to date. */
   | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
+  /** The same. */
+  | { readonly kind: "Pod"; readonly name: string; readonly patch: object | undefined }
   /** Without growth it is large enough. */
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 
@@ -106,7 +110,7 @@ function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly
 /** All that a cluster should have beside its pods, in the order in which it is made. */
 export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: ClusterState): readonly WantedPart[] {
   const account = serviceAccount(cluster, state.names.account);
-  const services = [headlessService(cluster), clientService(cluster, state.selectsLife)];
+  const services = [headlessService(cluster), clientService(cluster, state.selectsLife, state.selectsServing)];
   const connection = connectionConfig(cluster, state.connection);
   const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
   const set = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);

@@ -9,6 +9,10 @@ interface EventKind {
  * reason is never renamed and never changes its meaning.
  */
 export const EVENT_REASONS = {
+  // Objects of any kind.
+  ConditionChanged: { type: "Normal", meaning: "conditions have another status or reason" },
+  ActionNeeded: { type: "Warning", meaning: "a condition has a reason that lasts until a person acts" },
+
   // The life of a cluster.
   ClusterCreated: { type: "Normal", meaning: "the objects of the cluster were made" },
   SeedGranted: { type: "Normal", meaning: "the first pod was given leave to found the cluster" },

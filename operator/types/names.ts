@@ -13,6 +13,8 @@ export const LABELS = {
   clusterUid: "kvorum.io/cluster-uid",
   /** On a member's pod after a restore in place or a recovery: which one it was made for. */
   life: "kvorum.io/life",
+  /** On a member's pod: "true" while the client Service selects it, "false" when the member is about to be removed. */
+  serving: "kvorum.io/serving",
   /** On a Secret that a user has made: the EtcdCluster whose authority is in it. Without it no cluster takes it. */
   authorityOf: "kvorum.io/authority-of",
   /** The same on a Secret with a certificate that is ready to use. */
@@ -58,6 +60,12 @@ export const ANNOTATIONS = {
   restoredFor: "kvorum.io/restored-for",
   /** Beside it: the revision that the volume was filled with. */
   restoredRevision: "kvorum.io/restored-revision",
+  /** In the pod template: `kubectl rollout restart` sets it. */
+  restartedAt: "kubectl.kubernetes.io/restartedAt",
+  /** On a StatefulSet: the `restartedAt` that its template had when the operator began to follow it, or "none". */
+  restartBaseline: "kvorum.io/restart-baseline",
+  /** On a member's pod: when it was taken out of the client Service, as RFC 3339. */
+  withdrawnAt: "kvorum.io/withdrawn-at",
   /** On a claim: the names of the in-place restores that have completed on its data, separated by commas. */
   completedRestores: "kvorum.io/completed-restores",
   /** On a claim: the cluster's TLS mode. */

@@ -20,6 +20,7 @@ import { issuer } from "./scenarios/issuer.ts";
 import { killedDuringBackup } from "./scenarios/killed-during-backup.ts";
 import { leaderLeaves } from "./scenarios/leader-leaves.ts";
 import { loseDisk } from "./scenarios/lose-disk.ts";
+import { noSpace } from "./scenarios/no-space.ts";
 import { oneToSeven } from "./scenarios/one-to-seven.ts";
 import {
   killedWhileReplacing,
@@ -27,6 +28,7 @@ import {
   killedWhileScalingDown,
   killedWhileScalingUp,
 } from "./scenarios/operator-killed.ts";
+import { otherTools } from "./scenarios/other-tools.ts";
 import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
@@ -34,6 +36,7 @@ import { refusedSize } from "./scenarios/refused-size.ts";
 import { restoreInPlace } from "./scenarios/restore-in-place.ts";
 import { rollOut } from "./scenarios/roll-out.ts";
 import { scaleUnderLoad } from "./scenarios/scale-under-load.ts";
+import { shrinkBehindService } from "./scenarios/shrink-behind-service.ts";
 import { sizesTwoZeroEight } from "./scenarios/sizes-two-zero-eight.ts";
 import { targetChangedMidway } from "./scenarios/target-changed-midway.ts";
 import { loseTheQuorum } from "./scenarios/lose-the-quorum.ts";
@@ -74,6 +77,7 @@ export const ALL: readonly Scenario[] = [
   refusedSize,
   foreignObjects,
   followRunbooks,
+  noSpace,
   evictOneOfTwo,
   nothingRuns,
   noPodAllowed,
@@ -89,4 +93,6 @@ export const ALL: readonly Scenario[] = [
   killedDuringBackup,
   apiServerDown,
   restoreInPlace,
+  otherTools,
+  shrinkBehindService,
 ];

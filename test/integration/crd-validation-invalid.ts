@@ -212,11 +212,10 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "k", sha256: "abc" } } }),
     "must be 64 lower-case hex digits, as sha256sum prints",
   ),
-  row("a cluster that begins with nothing in particular", cluster({ bootstrap: {} }), "write one of restore and adopt"),
   row(
-    "a cluster that begins with a snapshot and with volumes",
-    cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "k" }, adopt: "u" } }),
-    "write one of restore and adopt",
+    "a cluster that begins with nothing in particular",
+    cluster({ bootstrap: {} }),
+    "write restore to begin with a snapshot, or adopt",
   ),
 ];
 

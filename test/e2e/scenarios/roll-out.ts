@@ -4,7 +4,7 @@ import type { Scenario } from "../harness/scenario.ts";
 /** A flag changes: followers restart first, the leader last. */
 export const rollOut: Scenario = {
   id: "rollout",
-  title: "change a flag of the server",
+  title: "change a flag of the server, then kubectl rollout restart",
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.settled(3);
@@ -31,6 +31,10 @@ export const rollOut: Scenario = {
     test.check(terms <= 1, `the term grew by ${String(terms)}`);
     const gapMs = cluster.observer.writer.longestGapMs(fromMs);
     test.check(true, `longest write gap ${gapMs.toFixed(0)} ms`);
+
+    const restarted = (await cluster.pods()).map(({ metadata }) => metadata.uid);
+    await test.kubectl("rollout", "restart", "statefulset", "x");
+    test.check(true, `kubectl rollout restart replaces all pods in ${await cluster.recovered(3, restarted)}`);
     test.check(cluster.observer.everMembers().size === 3, "the members are the same");
   },
 };

@@ -1060,12 +1060,12 @@ spec:
                   type: object
                   description: Where the data of a new cluster come from.
                   x-kubernetes-validations:
-                    - rule: has(self.restore) != has(self.adopt)
-                      message: "write one of restore and adopt: a cluster begins with a snapshot or with volumes, not with both"
+                    - rule: has(self.restore) || has(self.adopt)
+                      message: write restore to begin with a snapshot, or adopt to go on with the volumes of a deleted cluster
                   properties:
                     adopt:
                       type: string
-                      description: "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. It counts until they are this cluster's."
+                      description: "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. Its other objects are taken over too, if they have no owner. With adopt, restore is ignored."
                       minLength: 1
                       maxLength: 63
                     restore:
@@ -1337,6 +1337,10 @@ spec:
                       type: integer
                       format: int64
                       description: "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered."
+                    notice:
+                      type: string
+                      maxLength: 4096
+                      description: What an adoption has changed for clients, such as a new CA. It stays until spec.bootstrap.adopt is removed.
                     renewalAt:
                       type: string
                       format: date-time

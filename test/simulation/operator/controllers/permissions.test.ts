@@ -12,6 +12,7 @@ const BESIDES: Readonly<Record<string, string>> = {
   "get kvorum.io/etcdclusters": "a restore looks whose the EtcdCluster is that it finds in its place",
   "get kvorum.io/etcdbackups": "a schedule looks whose the EtcdBackup is that it finds in its place",
   "delete core/pods": "a pod that cannot start is deleted if its budget refuses the eviction (drains.test.ts)",
+  "delete apps/statefulsets": "an adoption replaces an orphaned StatefulSet (other-tools.test.ts)",
   "get batch/jobs": "a backup looks whose the Job is that it finds in its place",
   "patch core/secrets": "a certificate is renewed",
   "delete core/secrets": "a member has left, or no longer shares a certificate",

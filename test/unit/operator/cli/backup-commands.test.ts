@@ -186,3 +186,17 @@ test("revisions do not go back when the first disk is lost and the backup is of 
   const { result } = await run(command.map((word) => word.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data)));
   expect(result).toMatchObject({ revision: 2_000_000_500 });
 });
+
+test("a new EtcdBackup with the name of an old one neither reports, replaces nor deletes its snapshot", async () => {
+  const fake = await fakeS3();
+  const task = (more: BackupTask): readonly string[] => backupCommand(more, accessTo(fake));
+  const upload = { ...UPLOAD, endpoint: await member() };
+  const work = ["--work-folder", tempFolder()];
+  await run(task(upload), work);
+  const again = await run(task({ ...upload, backupUid: "new-uid" }), work);
+  expect(again.result).toMatchObject({ ok: false, error: { code: "BackupExists" } });
+  expect(await run(task({ purpose: "delete", key, backupUid: "new-uid" }))).toMatchObject({ exitCode: 0 });
+  expect(fake.objects.size).toBe(2);
+  await run(task({ purpose: "delete", key, backupUid: UPLOAD.backupUid }));
+  expect(fake.objects.size).toBe(0);
+});

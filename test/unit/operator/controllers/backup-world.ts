@@ -171,11 +171,13 @@ export class BackupWorld {
     return `${found?.["status"] ?? "-"} ${found?.["reason"] ?? "-"}`;
   }
 
-  /** The events so far, as `reason: note`. */
+  /** The events so far, as `reason: note`, except those that only report changed conditions. */
   async events(): Promise<readonly string[]> {
     await this.world.events.flush();
     const events = this.harness.kube.store.list({ resource: EVENTS, namespace: "ns" });
-    return events.map((event) => `${String(event["reason"])}: ${String(event["note"])}`);
+    return events
+      .filter((event) => event["action"] !== "SetCondition")
+      .map((event) => `${String(event["reason"])}: ${String(event["note"])}`);
   }
 
   async reasons(): Promise<readonly string[]> {
