@@ -55,7 +55,11 @@ export function leftObjects(world: ControllerWorld, cluster: EtcdCluster): reado
     ...kept(configMapKind, informers.configMaps),
     ...kept(networkPolicyKind, informers.networkPolicies),
     ...kept(disruptionBudgetKind, informers.disruptionBudgets),
-    ...sets.map((set) => toDelete(world, statefulSetKind, set)),
+    ...sets.map((set) =>
+      set.spec && isOfCluster(set.spec.template, uid)
+        ? toOwn(world, cluster, { kind: statefulSetKind, informer: informers.statefulSets }, set)
+        : toDelete(world, statefulSetKind, set),
+    ),
     ...pods.map(({ pod }) => toDelete(world, podKind, pod)),
   ];
 }

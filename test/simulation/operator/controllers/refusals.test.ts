@@ -35,7 +35,9 @@ describe("a StorageClass that cannot expand, and a larger size in the same edit 
     });
     await situation("three become five").prepare(simulation);
     simulation.kube.refuse = ({ verb, kind }) =>
-      verb === "patch" && kind === "PersistentVolumeClaim" ? forbidden() : undefined;
+      verb === "patch" && kind === "PersistentVolumeClaim" && simulation.cluster().spec.storage.size === "2Gi"
+        ? forbidden()
+        : undefined;
     simulation.objects.patch("clusters", "x", { spec: { replicas: 5, storage: { size: "2Gi" } } });
   });
   afterEach(() => simulation.stop());

@@ -45,11 +45,13 @@ test("a cluster that an earlier release made stays without TLS, whatever becomes
   expect(simulation.cluster().status?.tls).toEqual({ mode: "Disabled" });
 });
 
-test("one that adopts volumes takes clients of both kinds, for it does not know what theirs were", async () => {
+test("one that adopts volumes without a record takes clients of both kinds, for it does not know what theirs were", async () => {
   await healthyCluster(simulation, { ...SPEC, ...PLAIN });
   const former = simulation.cluster().metadata.uid;
   simulation.objects.delete("clusters", "x");
   await simulation.untilAtRest("it is gone", () => simulation.objects.list("pods").length === 0);
+  for (const { metadata } of simulation.objects.list("claims"))
+    simulation.objects.patch("claims", metadata.name, { metadata: { annotations: null } });
   seen.clear();
   simulation.objects.create("clusters", etcdCluster(SPEC));
   await simulation.untilAtRest("it says what was left", () => progressing()?.reason === "ForeignVolume");
