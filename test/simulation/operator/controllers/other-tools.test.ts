@@ -174,16 +174,18 @@ describe("a deletion", () => {
   });
 });
 
-describe("adopted volumes", () => {
-  async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput, change = (): void => {}) {
-    const formerUid = await start({ replicas: 1, ...before });
-    await deleteCluster("background");
-    change();
-    simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1, ...after }));
-    await adopt(formerUid);
-    return simulation.cluster().status?.tls;
-  }
+const removeRecord = () => simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
 
+async function deleteAndAdopt(before: EtcdClusterSpecInput, after: EtcdClusterSpecInput, change = (): void => {}) {
+  const formerUid = await start({ replicas: 1, ...before });
+  await deleteCluster("background");
+  change();
+  simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1, ...after }));
+  await adopt(formerUid);
+  return simulation.cluster().status?.tls;
+}
+
+describe("adopted volumes", () => {
   test("keep Required, and the status says that clients need the new Secret", async () => {
     const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {});
     expect(tls).toMatchObject({
@@ -204,8 +206,7 @@ describe("adopted volumes", () => {
   });
 
   test("without a record get Optional, and a warning", async () => {
-    const forget = () => simulation.objects.patch("claims", "data-x-0", { metadata: { annotations: null } });
-    expect((await deleteAndAdopt({}, {}, forget))?.mode).toBe("Optional");
+    expect((await deleteAndAdopt({}, {}, removeRecord))?.mode).toBe("Optional");
     expect(eventsOf("TlsChanged")).toEqual([expect.stringContaining("set spec.tls.mode")]);
   });
 });

@@ -16,11 +16,11 @@ afterEach(() => simulation.stop());
 
 const untilWell = () => simulation.untilAtRest("the cluster is well", () => isWell(simulation));
 
-describe("kubectl rollout restart", () => {
-  const restartedAt = (time: string) => ({
-    spec: { template: { metadata: { annotations: { [ANNOTATIONS.restartedAt]: time } } } },
-  });
+const restartedAt = (time: string) => ({
+  spec: { template: { metadata: { annotations: { [ANNOTATIONS.restartedAt]: time } } } },
+});
 
+describe("kubectl rollout restart", () => {
   test("restarts each member once, the leader last", async () => {
     await healthyCluster(simulation);
     simulation.objects.patch("statefulSets", "x", restartedAt("2026-11-01T11:00:00Z"));
@@ -43,15 +43,15 @@ describe("kubectl rollout restart", () => {
   });
 });
 
-describe("the client Service", () => {
-  function selected(): readonly string[] {
-    const { selector } = simulation.objects.get("services", "x-client")["spec"] as { selector: Record<string, string> };
-    return simulation.objects
-      .list("pods")
-      .filter(({ metadata }) => Object.entries(selector).every(([key, value]) => metadata.labels?.[key] === value))
-      .map(({ metadata }) => metadata.name);
-  }
+function selected(): readonly string[] {
+  const { selector } = simulation.objects.get("services", "x-client")["spec"] as { selector: Record<string, string> };
+  return simulation.objects
+    .list("pods")
+    .filter(({ metadata }) => Object.entries(selector).every(([key, value]) => metadata.labels?.[key] === value))
+    .map(({ metadata }) => metadata.name);
+}
 
+describe("the client Service", () => {
   test.each([false, true])(
     "drops a member seconds before it is removed (pods from before the label: %s)",
     async (isOld) => {
