@@ -1,5 +1,5 @@
 import { create, type DescMessage, fromBinary, fromJson, toBinary, toJson, type JsonValue } from "@bufbuild/protobuf";
-import { checkStrictly } from "./strict-json.ts";
+import { checkMessage, checkStructure } from "./strict-json.ts";
 
 /** Txns within txns; etcd's limit of operations lets 128 levels through, of three messages and lists each. */
 const MAX_DEPTH = 1000;
@@ -8,7 +8,7 @@ const MAX_DEPTH = 1000;
 export function bytesOfJson(type: DescMessage, text: string): Uint8Array {
   if (text === "") return toBinary(type, create(type));
   const json = parseExactly(text);
-  checkStrictly(type, text, json);
+  checkMessage(type, json);
   return toBinary(type, fromJson(type, json, { ignoreUnknownFields: true, recursionLimit: MAX_DEPTH }));
 }
 
@@ -21,8 +21,11 @@ export function jsonOfBytes(type: DescMessage, bytes: Uint8Array): string {
 
 /** Integers that a `number` would round stay texts, which a 64-bit field takes as well. */
 function parseExactly(text: string): JsonValue {
+  const json = JSON.parse(text) as JsonValue;
+  // Before the reviver, which is recursive.
+  checkStructure(text);
   // Most texts have none, and a reviver takes ten times as long as the parser alone.
-  return (/\d{16}/.test(text) ? JSON.parse(text, exactIntegers as Reviver) : JSON.parse(text)) as JsonValue;
+  return /\d{16}/.test(text) ? (JSON.parse(text, exactIntegers as Reviver) as JsonValue) : json;
 }
 
 type Reviver = Parameters<typeof JSON.parse>[1];

@@ -1,7 +1,7 @@
 import { ScalarType, type DescField, type DescMessage, type JsonValue } from "@bufbuild/protobuf";
 
-/** What has to be told apart in a valid JSON text to find its names. */
-const TOKENS = /"(?:[^"\\]|\\.)*"|[{}:]/gs;
+/** Objects and lists within each other. The deepest transaction that etcd's default limit of operations admits has under 400. */
+const MAX_NESTING = 1500;
 /** A number as JSON writes it; a 64-bit integer may stand in a text. */
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 const STANDARD = /^[A-Za-z0-9+/\r\n]*(?:={1,2}[\r\n]*)?$/;
@@ -9,33 +9,42 @@ const URL_SAFE = /^[\w\r\n-]*(?:={1,2}[\r\n]*)?$/;
 const BIG_INTEGERS: ReadonlySet<ScalarType> = new Set([ScalarType.INT64, ScalarType.UINT64]);
 
 /**
- * Throws for what etcd's gateway (protobuf's JSON mapping in Go) refuses, and the decoder that follows would read as something
- * else than its writer may have meant: a name that an object has twice, bytes that are no base64, texts that are no number.
+ * Throws for a valid JSON text that nests too deeply for the recursive decoders that follow, or that has a name twice in one object,
+ * also if once as in the .proto file and once in camel case. etcd's gateway (protobuf's JSON mapping in Go) refuses both.
  */
-export function checkStrictly(type: DescMessage, text: string, json: JsonValue): void {
-  const twice = repeatedName(text);
-  if (twice !== undefined) throw new Error(`duplicate field ${twice}`);
-  checkMessage(type, json);
-}
-
-/** The first name that stands twice in one object, also if once as in the .proto file and once in camel case. */
-function repeatedName(text: string): string | undefined {
-  const objects: Set<string>[] = [];
-  let last = "";
-  for (const [token] of text.matchAll(TOKENS)) {
-    if (token === "{") objects.push(new Set());
-    else if (token === "}") objects.pop();
-    else if (token === ":") {
-      const name = (JSON.parse(last) as string).replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-      const names = objects.at(-1);
-      if (names?.has(name)) return last;
-      names?.add(name);
-    } else last = token;
+export function checkStructure(text: string): void {
+  const open: (Set<string> | undefined)[] = [];
+  let [start, end] = [0, 0];
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at];
+    if (character === '"') {
+      [start, end] = [at, stringEnd(text, at)];
+      at = end - 1;
+    } else if (character === "{" || character === "[") {
+      if (open.push(character === "{" ? new Set() : undefined) > MAX_NESTING) throw new Error("exceeded max depth");
+    } else if (character === "}" || character === "]") open.pop();
+    else if (character === ":") addName(open.at(-1), text.slice(start, end));
   }
-  return undefined;
 }
 
-function checkMessage(type: DescMessage, json: JsonValue): void {
+/** The position after the string that begins at `start`. A regular expression would need stack for every character or escape. */
+function stringEnd(text: string, start: number): number {
+  for (let quote = text.indexOf('"', start + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {
+    let backslashes = 0;
+    while (text[quote - 1 - backslashes] === "\\") backslashes++;
+    if (backslashes % 2 === 0) return quote + 1;
+  }
+  return text.length;
+}
+
+function addName(names: Set<string> | undefined, quoted: string): void {
+  const name = (JSON.parse(quoted) as string).replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+  if (names?.has(name)) throw new Error(`duplicate field ${quoted}`);
+  names?.add(name);
+}
+
+/** Throws for values that etcd's gateway refuses and our decoder would misread: bytes that are not base64, and texts that are no number. */
+export function checkMessage(type: DescMessage, json: JsonValue): void {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return;
   for (const field of type.fields) {
     const value = json[field.jsonName] ?? json[field.name];

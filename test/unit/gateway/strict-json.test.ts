@@ -36,3 +36,26 @@ test("txns may be nested as deep as etcd's limit of operations lets them", () =>
   for (let i = 0; i < 126; i++) text = `{"success":[{"request_txn":${text}}]}`;
   expect(bytesOfJson(TxnRequestSchema, text).length).toBeGreaterThan(126 * 4);
 });
+
+const LARGE = Buffer.alloc(10_000_000, 0xff);
+
+test.each([
+  ["base64", LARGE.toString("base64")],
+  ["URL-safe base64", LARGE.toString("base64url")],
+  ["base64 with escaped slashes", LARGE.toString("base64").replaceAll("/", "\\/")],
+])("a value of 10 MB in %s is decoded", (_, value) => {
+  const bytes = bytesOfJson(PutRequestSchema, `{"key":"ag==","value":"${value}"}`);
+  expect(LARGE.equals(bytes.subarray(-LARGE.length))).toBe(true);
+});
+
+test("quotes, brackets and colons in a string are not taken for structure", () => {
+  const text = JSON.stringify({ a: '\\"key":{[\\', key: "ag==" });
+  expect(Buffer.from(bytesOfJson(PutRequestSchema, text)).toString("hex")).toBe("0a016a");
+});
+
+test.each([
+  ["transactions", `${'{"success":[{"request_txn":'.repeat(50_000)}{}${"}]}".repeat(50_000)}`],
+  ["lists around a long integer", `{"a":${"[".repeat(50_000)}12345678901234567890${"]".repeat(50_000)}}`],
+])("deeply nested %s are refused before they exhaust the stack", (_, text) => {
+  expect(() => bytesOfJson(TxnRequestSchema, text)).toThrow("exceeded max depth");
+});
