@@ -1,5 +1,3 @@
-import { readlinkSync } from "node:fs";
-import { constants, setPriority } from "node:os";
 import { parentPort } from "node:worker_threads";
 import { compareSync, genSaltSync, hashSync } from "bcryptjs";
 import { must } from "../base/assert.ts";
@@ -7,7 +5,6 @@ import type { HashingJob, HashingResult } from "./password-hasher.ts";
 
 const port = must(parentPort ?? undefined, "this file is run as a worker");
 
-giveWay();
 port.on("message", (job: HashingJob) => {
   port.postMessage(run(job));
 });
@@ -17,16 +14,6 @@ function run(job: HashingJob): HashingResult {
   // The form that etcd writes; the library's newer one differs in this letter only.
   const salt = genSaltSync(job.cost).replace(/^\$2[by]\$/, "$2a$");
   return { hash: hashSync(job.password, salt) };
-}
-
-/** Others are served first: on Linux threads have priorities of their own. */
-function giveWay(): void {
-  try {
-    const thread = /^\d+\/task\/(\d+)$/.exec(readlinkSync("/proc/thread-self"))?.[1];
-    if (thread !== undefined) setPriority(Number(thread), constants.priority.PRIORITY_BELOW_NORMAL);
-  } catch {
-    // Elsewhere they have not.
-  }
 }
 
 /** What is stored may be anything: whoever changes a password may send the hash. */

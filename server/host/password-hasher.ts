@@ -8,7 +8,7 @@ import { after } from "../timers/after.ts";
 
 /** Logins and new passwords that may wait for their turn. Whoever gives up meanwhile costs nothing. */
 export const MAX_WAITING = 4096;
-/** Threads that hash at a time. They give way to everything else that the machine does. */
+/** Threads that hash at a time. They keep the process's priority: with a lower one, a login on a busy host takes seconds. */
 const MAX_THREADS = Math.min(availableParallelism(), 4);
 /** How often it is looked whether a job that runs is still wanted. */
 const LOOK_MS = 1000;

@@ -1,0 +1,13 @@
+import { readdirSync } from "node:fs";
+import { getPriority } from "node:os";
+import { expect, test } from "vitest";
+import { WorkerPasswordHasher } from "../../../server/host/password-hasher.ts";
+
+// With a lower priority a login takes seconds on a busy host. test/integration/login-time.ts measures that beside etcd.
+test.runIf(process.platform === "linux")("passwords are hashed at the priority of the process", async () => {
+  const hasher = new WorkerPasswordHasher(4);
+  await hasher.hash("secret");
+  const priorities = readdirSync("/proc/self/task").map((thread) => getPriority(Number(thread)));
+  await hasher.stop();
+  expect(new Set(priorities)).toEqual(new Set([getPriority()]));
+});

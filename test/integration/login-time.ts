@@ -1,0 +1,56 @@
+import { spawn } from "node:child_process";
+import { availableParallelism } from "node:os";
+import { Auth } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../support/cluster.ts";
+import { harnessArguments } from "../support/harness-arguments.ts";
+import { serverBinary, SERVER_HELP, type ServerBinary } from "../support/server-binary.ts";
+
+const HELP = `node test/integration/login-time.ts [--server NAME]
+
+Logs in to Kvorum and to etcd in turn while other processes keep every core busy. Fails if Kvorum's median is more than twice etcd's.
+  --server  ${SERVER_HELP}`;
+
+const LOGINS = 21;
+const MAX_RATIO = 2;
+const BUSY_PER_CORE = 2;
+const TIMEOUT_MS = 60_000;
+const ROOT = { name: "root", password: "secret" };
+
+const { binary } = harnessArguments(HELP, {});
+const clusters = [await withAuth(binary), await withAuth(serverBinary("etcd"))];
+// Each one also exits by itself, in case this process is killed.
+const busy = Array.from({ length: BUSY_PER_CORE * availableParallelism() }, () =>
+  spawn(process.execPath, ["-e", "while (performance.now() < 300_000);"], { stdio: "ignore" }),
+);
+try {
+  const times: number[][] = [[], []];
+  for (let login = 0; login < LOGINS; login++) {
+    for (const [at, cluster] of clusters.entries()) times[at]?.push(await loginMs(cluster));
+  }
+  const [ours = NaN, theirs = NaN] = times.map((each) => each.toSorted((a, b) => a - b)[(LOGINS - 1) / 2]);
+  const ratio = ours / theirs;
+  console.log(
+    `median login: ${binary.name} ${ours.toFixed(0)} ms, etcd ${theirs.toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
+  );
+  console.log(`first login: ${times.map(([first]) => `${String(first?.toFixed(0))} ms`).join(" and ")}`);
+  process.exitCode = ratio <= MAX_RATIO ? 0 : 1;
+} finally {
+  for (const child of busy) child.kill("SIGKILL");
+  for (const cluster of clusters) await cluster.destroy();
+}
+
+async function withAuth(server: ServerBinary): Promise<Cluster> {
+  const cluster = await Cluster.create({ binary: server, size: 1 });
+  await cluster.start();
+  const { client } = cluster.member(0);
+  await client.call(Auth.method.userAdd, ROOT, TIMEOUT_MS);
+  await client.call(Auth.method.userGrantRole, { user: "root", role: "root" }, TIMEOUT_MS);
+  await client.call(Auth.method.authEnable, {}, TIMEOUT_MS);
+  return cluster;
+}
+
+async function loginMs(cluster: Cluster): Promise<number> {
+  const startMs = performance.now();
+  await cluster.member(0).client.call(Auth.method.authenticate, ROOT, TIMEOUT_MS);
+  return performance.now() - startMs;
+}
