@@ -1,5 +1,7 @@
 import { Counter, Gauge, Histogram, Registry as PrometheusRegistry } from "prom-client";
+import { observeEventLoopDelay } from "../../server/observability/event-loop-delay.ts";
 import { collectProcessMetrics } from "../../server/observability/process-metrics.ts";
+import { registerReading, samplesOf } from "../../server/observability/reading.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -65,6 +67,10 @@ export class Registry {
   /** The process's own: CPU, memory, event loop, garbage collection. */
   addProcessMetrics(): void {
     collectProcessMetrics(this.#registry);
+    observeEventLoopDelay({
+      gaugeOf: (name, help, read) =>
+        registerReading(this.#registry, { name, help, type: "gauge", read: () => samplesOf(read()) }),
+    });
   }
 
   /** What a scrape gets. */

@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { observeBugs } from "../api/observe-bugs.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { callMetrics } from "../observability/call-metrics.ts";
+import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics, type ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import { standardStream } from "../observability/standard-stream.ts";
 import { GrpcServer } from "../grpc/grpc-server.ts";
@@ -48,6 +49,7 @@ async function start(flags: FlagValues): Promise<void> {
   const tls = proxyClientTls(flags, logger);
   const upstream = await upstreamOf(flags, tls, logger);
   const metrics = prometheusMetrics();
+  observeEventLoopDelay(metrics);
   observeBugs(guard, metrics);
   const proxy = await proxyOf(flags, upstream, { logger, metrics });
   const grpc = grpcServer(flags, proxy.methods, { logger, metrics, guard });

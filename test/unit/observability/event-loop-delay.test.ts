@@ -31,3 +31,17 @@ test("no timer wakes an idle process for its metrics", async () => {
   expect(text).toContain("process_cpu_seconds_total");
   expect(text).not.toMatch(/nodejs_eventloop_lag_[a-z0-9]+_seconds /);
 });
+
+test("the seven nodejs_eventloop_lag metrics come from the same measurement", async () => {
+  const metrics = prometheusMetrics();
+  observeEventLoopDelay(metrics);
+  for (let i = 0; i < 100; i++) await nextTurn();
+  const { text } = await metrics.text();
+  const lines = text.matchAll(/^nodejs_eventloop_lag_([a-z0-9]+)_seconds (.*)$/gm);
+  const lag = new Map(Array.from(lines, ([, part, value]) => [part, Number(value)]));
+  expect([...lag.keys()]).toEqual(["min", "max", "mean", "stddev", "p50", "p90", "p99"]);
+  const ascending = ["min", "p50", "p90", "p99", "max"].map((part) => lag.get(part) ?? NaN);
+  expect(ascending).toEqual(ascending.toSorted((a, b) => a - b));
+  expect(lag.get("mean")).toBeGreaterThan(0);
+  expect(text).toContain(`kvorum_event_loop_delay_seconds{quantile="1"} ${String(lag.get("max"))}\n`);
+});
