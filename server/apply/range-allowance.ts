@@ -23,6 +23,10 @@ export class RangeAllowance {
 
   /** To be asked before an answer is made of ranges. Fault: response-too-large. */
   check(): void {
-    if (this.isUsedUp) throw new DomainError("response-too-large");
+    if (!this.isUsedUp) return;
+    const detail =
+      `(${String(MAX_BYTES - this.#leftBytes)} vs. ${String(MAX_BYTES)}): the ranges of this transaction read at least that many bytes; ` +
+      "give them a limit, or read them outside of the transaction";
+    throw new DomainError("response-too-large", { detail });
   }
 }

@@ -80,8 +80,11 @@ export type Fault =
 export class DomainError extends Error {
   override readonly name = "DomainError";
   readonly fault: Fault;
-  constructor(fault: Fault, options?: ErrorOptions) {
+  /** Text that the client gets after the fault's own. Only for faults whose exact text etcd's clients do not compare. */
+  readonly detail: string | undefined;
+  constructor(fault: Fault, options?: ErrorOptions & { readonly detail?: string }) {
     super(fault, options);
     this.fault = fault;
+    this.detail = options?.detail;
   }
 }

@@ -7,7 +7,8 @@
 
 /** Shorter ones die young. */
 const LEAST_BYTES = 64 * 1024;
-const MAX_BYTES = 16 * 1024 * 1024;
+/** Longer buffers are never pooled. */
+export const MAX_LENT_BYTES = 16 * 1024 * 1024;
 /** Sizes from one power of two to the next: a buffer is at most an eighth larger than what it holds. */
 const STEPS = 8;
 /** Of one size. */
@@ -18,7 +19,7 @@ const free = new Map<number, WeakRef<ArrayBufferLike>[]>();
 
 /** An array of this length that holds anything, be it what another client was told: every byte has to be written. */
 export function borrowBuffer(length: number): Uint8Array {
-  if (length < LEAST_BYTES || length > MAX_BYTES) return Buffer.allocUnsafe(length);
+  if (length < LEAST_BYTES || length > MAX_LENT_BYTES) return Buffer.allocUnsafe(length);
   const step = 2 ** (31 - Math.clz32(length)) / STEPS;
   const size = Math.ceil(length / step) * step;
   const bytes = Buffer.from(freeBuffer(size) ?? Buffer.allocUnsafeSlow(size).buffer, 0, length);

@@ -26,6 +26,8 @@ export interface RecordCache {
 
 /** Records that are fetched at a time. */
 const BATCH = 512;
+/** A batch also ends with the record that brings it to this size. */
+export const BATCH_BYTES = 4 * 1024 * 1024;
 /** From so many on, records that are fetched together make a large read, */
 const MANY = 32;
 /** and so do several with so many bytes. */
@@ -67,10 +69,19 @@ export function* batchesOf(
   revisions: readonly RevisionKey[],
   allowance = memoryAllowance(),
 ): Generator<Fetching<readonly Uint8Array[]>> {
-  for (let from = 0; from < revisions.length; from += BATCH) {
-    const batch = batchOf(cache, revisions.slice(from, from + BATCH), allowance);
-    yield from > 0 && from % (CACHED_BATCHES * BATCH) === 0 ? afterPause(batch) : batch;
+  for (let from = 0, count = 0; from < revisions.length; count++) {
+    const to = batchEnd(revisions, from);
+    const batch = batchOf(cache, revisions.slice(from, to), allowance);
+    yield count > 0 && count % CACHED_BATCHES === 0 ? afterPause(batch) : batch;
+    from = to;
   }
+}
+
+function batchEnd(revisions: readonly (RevisionKey & { readonly rowBytes?: number })[], from: number): number {
+  const last = Math.min(revisions.length, from + BATCH);
+  let to = from;
+  for (let bytes = 0; to < last && bytes < BATCH_BYTES; to++) bytes += revisions[to]?.rowBytes ?? 0;
+  return to;
 }
 
 function* afterPause<T>(work: Fetching<T>): Fetching<T> {

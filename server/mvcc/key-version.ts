@@ -12,7 +12,7 @@ export interface KeyVersion extends RevisionKey {
 }
 
 /** What a record takes besides its own bytes until the answer is made. */
-const RECORD_BYTES = 256;
+export const RECORD_BYTES = 256;
 
 /** The memory that the records of some versions take. */
 export function recordBytes(versions: readonly KeyVersion[]): number {

@@ -1,7 +1,9 @@
 import { assert, must } from "../base/assert.ts";
-import { borrowBuffer } from "../base/lent-buffer.ts";
+import { borrowBuffer, MAX_LENT_BYTES } from "../base/lent-buffer.ts";
+import { Slab } from "../base/slab.ts";
 import type { Slices } from "../base/slices.ts";
 import {
+  BATCH_BYTES,
   batchesOf,
   LEAST_CLAIM_BYTES,
   recordsOf,
@@ -9,7 +11,7 @@ import {
   type MemoryAllowance,
   type RecordCache,
 } from "./fetching.ts";
-import { recordBytes } from "./key-version.ts";
+import { RECORD_BYTES, recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
 import { RecordSheet } from "./record-sheet.ts";
@@ -25,6 +27,8 @@ const SLICE_RECORDS = 2000;
 const LEAST_SHEET_RECORDS = 256;
 /** From so many on, an object for each would lengthen the pauses of the collector, also where memory holds them all. */
 const ALWAYS_SHEET_RECORDS = 8192;
+/** A keys-only range claims memory in steps of this size. */
+const KEYS_CLAIM_BYTES = 1024 * 1024;
 const SAMPLED_RECORDS = 8;
 const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
 
@@ -70,6 +74,15 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
     this.#sheet?.release();
   }
 
+  protected override inPlace(): Uint8Array | undefined {
+    if (!this.#sheet?.canBeFramed) return undefined;
+    const writer = new WireWriter(new Uint8Array(this.#size() - this.#sheet.length));
+    if (this.header) writeHeaderField(writer, this.header);
+    const headerEnd = writer.position;
+    this.#writeCounters(writer);
+    return this.#sheet.framed(writer.buffer.subarray(0, headerEnd), writer.buffer.subarray(headerEnd));
+  }
+
   /** One record needs no pauses, and so no generators (`point-read`). */
   protected override encodeAtOnce(): Uint8Array {
     if (this.#records.length > 1 || this.#sheet || this.#frame.strip) return super.encodeAtOnce();
@@ -105,14 +118,40 @@ export function* answerRange(
   allowance?: MemoryAllowance,
 ): Fetching<RangeAnswer> {
   const bytes = recordBytes(needs);
+  if (frame.strip && !frame.arrange && bytes > BATCH_BYTES) {
+    const keys = yield* keysOf(batchesOf(cache, needs, allowance), frame.strip);
+    return new RangeAnswer({ ...frame, strip: undefined }, keys);
+  }
   if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
-  if (!frame.strip && !frame.arrange && wantsSheet(cache, needs)) {
+  if (!frame.strip && !frame.arrange && (bytes > MAX_LENT_BYTES || wantsSheet(cache, needs))) {
     const sheet = new RecordSheet(TAG.kvs, needs);
     for (const batch of batchesOf(cache, needs, allowance)) yield* sheet.add(yield* batch);
     return new RangeAnswer(frame, sheet);
   }
   const records = yield* recordsOf(cache, needs, allowance);
   return new RangeAnswer(frame, frame.arrange ? yield* frame.arrange(records) : records);
+}
+
+/** Drops the values of each batch as it arrives, so a keys-only range needs memory for its keys and for one batch. */
+function* keysOf(
+  batches: Iterable<Fetching<readonly Uint8Array[]>>,
+  strip: (record: Uint8Array) => Uint8Array,
+): Fetching<readonly Uint8Array[]> {
+  yield BATCH_BYTES;
+  const all: Uint8Array[] = [];
+  let unclaimedBytes = 0;
+  for (const batch of batches) {
+    const keys = (yield* batch).map((record) => strip(record));
+    const bytes = recordsSize(keys);
+    // A record without a value is not copied by `strip`, and would keep its whole batch in memory.
+    const slab = new Slab(bytes);
+    for (const key of keys) all.push(slab.copyOf(key));
+    unclaimedBytes += bytes + keys.length * RECORD_BYTES;
+    if (unclaimedBytes < KEYS_CLAIM_BYTES) continue;
+    yield unclaimedBytes;
+    unclaimedBytes = 0;
+  }
+  return all;
 }
 
 /** Whether much has to be fetched is judged by a sample, from the last record on, which is the last to be cached. What memory holds already need not be copied twice. */

@@ -1,10 +1,13 @@
 import { assert } from "../base/assert.ts";
-import { borrowBuffer, giveBack } from "../base/lent-buffer.ts";
+import { borrowBuffer, giveBack, MAX_LENT_BYTES } from "../base/lent-buffer.ts";
 import type { Slices } from "../base/slices.ts";
 import { REVISION_BYTES } from "../backend/revision.ts";
 import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-answer.ts";
+
+/** More than a response's header takes, and more than its counters take. */
+const MARGIN_BYTES = 64;
 
 /**
  * The records of a large answer as its fields on the wire, in one borrowed buffer. Each is copied in as it is fetched, and is garbage at once.
@@ -13,13 +16,32 @@ import { SLICE_BYTES, writeRecords } from "./wire-answer.ts";
 export class RecordSheet {
   readonly length: number;
   readonly #tag: number;
+  /** Bytes before and after the records, for the other fields of the message. */
+  readonly #margin: number;
   #writer: WireWriter | undefined;
 
   /** With room for the records of these versions, each in a field with this tag. */
   constructor(tag: number, versions: readonly KeyVersion[]) {
     this.#tag = tag;
     this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
-    this.#writer = new WireWriter(borrowBuffer(this.length));
+    this.#margin = this.length > MAX_LENT_BYTES ? MARGIN_BYTES : 0;
+    this.#writer = new WireWriter(borrowBuffer(this.length + 2 * this.#margin));
+    this.#writer.raw(new Uint8Array(this.#margin));
+  }
+
+  /** Whether `framed` can be used. Smaller sheets are copied instead, because only a whole buffer returns to the pool. */
+  get canBeFramed(): boolean {
+    return this.#margin > 0;
+  }
+
+  /** The records between these other fields, in the sheet's own memory: the largest responses need no second copy. */
+  framed(before: Uint8Array, after: Uint8Array): Uint8Array {
+    assert(Math.max(before.length, after.length) <= this.#margin, "the other fields fit into the margins");
+    const [start, end] = [this.#margin - before.length, this.#margin + this.#filled().length];
+    const { buffer } = this.#open();
+    buffer.set(before, start);
+    buffer.set(after, end);
+    return buffer.subarray(start, end + after.length);
   }
 
   add(records: readonly Uint8Array[]): Slices<void> {
@@ -53,8 +75,8 @@ export class RecordSheet {
   /** A borrowed buffer holds what others were told, so no byte of it may be left as it was. */
   #filled(): Uint8Array {
     const { buffer, position } = this.#open();
-    assert(position === this.length, "records are as long as the index says");
-    return buffer;
+    assert(position === this.#margin + this.length, "records are as long as the index says");
+    return buffer.subarray(this.#margin, position);
   }
 
   #open(): WireWriter {

@@ -32,12 +32,19 @@ export abstract class WireAnswer {
   /** The answer has left: what it has borrowed goes back. */
   release(): void {}
 
+  /** The whole message, if it can be completed in memory that the answer has already. */
+  protected inPlace(): Uint8Array | undefined {
+    return undefined;
+  }
+
   protected encodeAtOnce(): Uint8Array {
     return atOnce(this.#write(atOnce(this.measure())));
   }
 
   /** Makes the message with pauses, once there is room for it. */
   *encode(): Fetching<void> {
+    this.#wire = this.inPlace();
+    if (this.#wire) return;
     const length = yield* this.measure();
     if (length >= LEAST_CLAIM_BYTES) yield length;
     this.#wire = yield* this.#write(length);

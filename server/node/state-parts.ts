@@ -58,7 +58,7 @@ export function makeStateParts(
     applied,
     turns,
     flusher,
-    reader: new StoreReader(replica, pins, turns, new AnswerRoom(config, clock)),
+    reader: new StoreReader(replica, pins, turns, new AnswerRoom(config, clock, logger)),
     watchers: new Watchers({ replica, flusher, pins, turns, clock, onFailure }),
     hashing,
     tallies,

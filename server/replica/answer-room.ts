@@ -3,6 +3,7 @@ import { must } from "../base/assert.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
 import { LEAST_CLAIM_BYTES } from "../mvcc/fetching.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
 
 /** How long an answer may wait for room: what it is to read stays in the store meanwhile. */
 const MAX_WAIT_MS = 20_000;
@@ -13,6 +14,9 @@ const PATIENCE_MS = 5000;
 /** and for each byte of it: 10 MB/s. */
 const PATIENCE_PER_BYTE_MS = 1 / 10_000;
 const LOOK_MS = 500;
+/** Refusals of responses that are too large are logged at most this often. */
+const WARNING_INTERVAL_MS = 10_000;
+const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
 
 export interface AnswerLimits {
   /** What all answers may take together, */
@@ -53,12 +57,15 @@ class HostShare {
 export class AnswerRoom {
   readonly #limits: AnswerLimits;
   readonly #clock: Clock;
+  readonly #logger: Logger | undefined;
   /** In the order of their turns. */
   readonly #shares = new Map<string, HostShare>();
   #favorite: AnswerTaker | undefined;
   #timer: Timer | undefined;
+  #nextWarningMs = -Infinity;
 
-  constructor(limits: AnswerLimits, clock: Clock) {
+  constructor(limits: AnswerLimits, clock: Clock, logger?: Logger) {
+    this.#logger = logger;
     this.#limits = limits;
     this.#clock = clock;
   }
@@ -71,7 +78,8 @@ export class AnswerRoom {
     const share = this.#enter(taker);
     const amount = bytes * taker.forms;
     if (!share) return refused("canceled");
-    if (must(share.held.get(taker)).bytes + amount > this.#limits.maxAnswerBytes) return refused("response-too-large");
+    const neededBytes = must(share.held.get(taker)).bytes + amount;
+    if (neededBytes > this.#limits.maxAnswerBytes) return Promise.reject(this.#tooLarge(taker, neededBytes));
     if (this.#take(share, taker, amount)) return undefined;
     if (share.waiting.size >= MAX_WAITING) return refused("too-many-requests");
     this.#timer ??= this.#clock.every(LOOK_MS, () => this.#look());
@@ -85,6 +93,21 @@ export class AnswerRoom {
   count(taker: AnswerTaker, bytes: number): void {
     const share = this.#enter(taker);
     if (share) add(share, taker, bytes * taker.forms);
+  }
+
+  /** The error for a response that exceeds the limit. Also logs it, because the remedy may be the administrator's. */
+  #tooLarge({ host }: AnswerTaker, neededBytes: number): DomainError {
+    const [needed, limit] = [Math.ceil(neededBytes), Math.floor(this.#limits.maxAnswerBytes)];
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#nextWarningMs) {
+      this.#nextWarningMs = nowMs + WARNING_INTERVAL_MS;
+      const fields = { remote: host, "needed-bytes": needed, "limit-bytes": limit, remedy: TOO_LARGE_REMEDY };
+      this.#logger?.warn("refused a response that is too large for this member's memory", fields);
+    }
+    const detail =
+      `(${String(needed)} vs. ${String(limit)}): the response needs at least that many bytes of memory, ` +
+      `and one response may use a quarter of the member's memory; ${TOO_LARGE_REMEDY}`;
+    return new DomainError("response-too-large", { detail });
   }
 
   /** Undefined: it has gone. */

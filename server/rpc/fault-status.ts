@@ -98,7 +98,7 @@ export const faultStatus = {
 export function statusOf(error: unknown): Status | undefined {
   if (error instanceof DomainError) {
     const [code, message] = faultStatus[error.fault];
-    return { code, message };
+    return { code, message: error.detail === undefined ? message : `${message} ${error.detail}` };
   }
   if (error instanceof RpcError) return { code: error.code, message: error.message };
   return undefined;

@@ -1,0 +1,43 @@
+import { expect, test } from "vitest";
+import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../support/cluster.ts";
+import { atEnd } from "../../support/lifetime.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { SMALL_MACHINE } from "./greedy-clients.ts";
+
+const KEYS = 10_000;
+const VALUE_BYTES = 10_000;
+const TIMEOUT_MS = 120_000;
+
+function keyOf(index: number): Buffer {
+  return Buffer.from(`key/${String(index).padStart(5, "0")}`);
+}
+
+test("a member with 256 MiB lists the keys of 100 MB, serves 50 MB, and explains why it refuses 100 MB", async () => {
+  const binary = serverBinary("source-3.7");
+  const cluster = await Cluster.create({ binary, size: 1, wrapper: () => ["env", SMALL_MACHINE] });
+  atEnd(() => cluster.destroy());
+  await cluster.start();
+  const member = cluster.member(0);
+  for (let first = 0; first < KEYS; first += 100) {
+    const success = Array.from({ length: 100 }, (_, at) => {
+      const value = { key: keyOf(first + at), value: Buffer.alloc(VALUE_BYTES, first + at) };
+      return { request: { case: "requestPut", value } } as const;
+    });
+    await member.client.call(KV.method.txn, { success }, TIMEOUT_MS);
+  }
+  const all = { key: keyOf(0), rangeEnd: keyOf(KEYS) };
+
+  const keys = await member.client.call(KV.method.range, { ...all, keysOnly: true }, TIMEOUT_MS);
+  expect(keys.kvs).toHaveLength(KEYS);
+  expect(keys.kvs.every(({ key, value }, at) => keyOf(at).equals(key) && value.length === 0)).toBe(true);
+
+  const half = await member.client.call(KV.method.range, { ...all, limit: BigInt(KEYS / 2) }, TIMEOUT_MS);
+  expect([half.header?.revision, half.kvs.length, half.count, half.more]).toEqual([101n, KEYS / 2, BigInt(KEYS), true]);
+  expect(half.kvs.every(({ value }, at) => Buffer.alloc(VALUE_BYTES, at).equals(value))).toBe(true);
+
+  await expect(member.client.call(KV.method.range, all, TIMEOUT_MS)).rejects.toThrow(
+    /larger than max \(10\d{7} vs\. 67108864\).*in pages.*more memory/,
+  );
+  await member.logged("refused a response that is too large");
+});
