@@ -1,7 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 
 /**
- * The store had to be opened again while a scan was under way, so the view that it read is gone. This is no damage:
+ * So many rows changed under a scan that the store gave up its view. This is no damage:
  * whoever reads either begins again (`againIfCut`) or answers with this error.
  */
 export class ScanCutError extends DomainError {
@@ -10,7 +10,7 @@ export class ScanCutError extends DomainError {
   }
 }
 
-/** How many times a read is begun. Each cut takes a full disk that has had room again since. */
+/** How many times a read is begun. Each cut takes very many changed rows. */
 export const MAX_READS = 100;
 
 /** Repeats a read from its start when its scan is cut, until that is hopeless: then it rejects with the cut. */

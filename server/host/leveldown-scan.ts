@@ -1,95 +1,166 @@
 import type { LevelDownIterator } from "leveldown";
 import { ScanCutError } from "../backend/scan-cut-error.ts";
-import type { StoreRow, StoreScan } from "../backend/store.ts";
-import type { Gate } from "./gate.ts";
-import { settle } from "./leveldown-database.ts";
-import { collectYoungAfter } from "./young-collection.ts";
+import type { StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
+import { byteString, type ByteString } from "../base/byte-string.ts";
 import { plainBytes } from "../base/bytes.ts";
+import { settle } from "./leveldown-database.ts";
+import { RECORDS, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
+import { collectYoungAfter } from "./young-collection.ts";
 
 export interface ScanOptions {
   readonly folder: string;
-  /** Opens the iterator, now or once the database is open again. */
-  readonly open: () => LevelDownIterator;
-  readonly isOpenAgain: Promise<void> | undefined;
-  readonly from: Buffer;
-  readonly reads: Gate;
+  readonly range: StoreRange;
+  readonly open: (span: KeySpan) => LevelDownIterator;
+  /** The write that was under way when the scan was opened. It is part of the view. */
+  readonly writing: Promise<void> | undefined;
+  /** Runs a read when it has its place in libuv's pool and the database is open. */
+  readonly read: <T>(read: () => Promise<T>) => Promise<T>;
   readonly onClosed: (scan: LeveldownScan) => void;
   /** Throws it again. */
   readonly onUnreadable: (error: unknown) => never;
 }
 
-/** One iterator of LevelDB: it holds the snapshot that it was opened on. */
+/** An iterator, and where its range ends. */
+interface Cursor {
+  readonly iterator: LevelDownIterator;
+  readonly to: ByteString | undefined;
+}
+
+/**
+ * A view of a range that keeps no LevelDB iterator open across writes.
+ *
+ * An iterator holds a snapshot, so compactions keep several versions of a key, and these can end up in two files of one level.
+ * LevelDB 1.20, which leveldown bundles, may later compact only the file with the newer version, and the older one comes back
+ * (fixed in LevelDB 1.22). So the store ends a scan's iterator after every write. The scan continues with a new one, and undoes the
+ * writes from its `history`.
+ */
 export class LeveldownScan implements StoreScan {
+  readonly history: ScanHistory;
   readonly #options: ScanOptions;
-  readonly #opened: Promise<void> | undefined;
   readonly #ended = Promise.withResolvers<void>();
-  #iterator: LevelDownIterator | undefined;
+  /** The first key that has not been returned; undefined at the end. */
+  #position: ByteString | undefined;
+  #cursor: Cursor | undefined;
+  #reading: Promise<unknown> = Promise.resolve();
+  #released: Promise<void> = Promise.resolve();
   #isCut = false;
 
   constructor(options: ScanOptions) {
     this.#options = options;
-    if (!options.isOpenAgain) this.#iterator = options.open();
-    this.#opened = options.isOpenAgain?.then(() => {
-      this.#iterator = options.open();
-    });
+    this.history = new ScanHistory(options.range);
+    this.#position = this.history.span.from;
   }
 
-  /** Resolves when LevelDB no longer keeps its snapshot. */
+  /** Resolves when the scan is closed and LevelDB keeps nothing for it. */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
 
   async next(byteLimit: number): Promise<readonly StoreRow[]> {
-    const { folder, reads } = this.#options;
-    await this.#opened;
+    await this.#options.writing;
     // The rows of the slices before are garbage by now.
     collectYoungAfter(byteLimit);
-    try {
-      return await reads.run(() =>
-        settle<readonly StoreRow[]>("scan", folder, (done) => {
-          if (this.#isCut) done(new ScanCutError());
-          else this.#gather([], byteLimit, done);
-        }),
-      );
-    } catch (error) {
-      if (this.#isCut) throw new ScanCutError();
-      return this.#options.onUnreadable(error);
+    for (;;) {
+      const from = this.#position;
+      if (from === undefined) return [];
+      const { rows, next } = await this.#options.read(() => this.#slice(from, byteLimit));
+      this.#position = next === this.history.span.to ? undefined : next;
+      if (rows.length > 0) return rows;
     }
   }
 
-  #gather(rows: StoreRow[], bytesLeft: number, done: (error: Error | null, rows?: readonly StoreRow[]) => void): void {
-    const iterator = this.#iterator;
-    iterator?.next((error, key, value) => {
-      if (error) return done(error);
-      if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, rows);
-      rows.push([plainBytes(key), plainBytes(value)]);
-      const left = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
-      if (left <= 0) return done(null, rows);
-      this.#gather(rows, left, done);
-    });
+  async #slice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+    this.#checkNotCut();
+    const current = await this.#currentRows(from, byteLimit);
+    this.#checkNotCut();
+    const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
+    // The iterator is ahead of the scan.
+    if (slice.next !== current.next) void this.release();
+    return slice;
+  }
+
+  /** The rows as they are now, without the records that were appended since the scan was opened. */
+  async #currentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+    const { span, appendedFrom } = this.history;
+    if (this.history.isAppended(from)) {
+      void this.release();
+      return { rows: [], next: least(RECORDS.to, span.to) };
+    }
+    const to = appendedFrom !== undefined && from < appendedFrom ? least(appendedFrom, span.to) : span.to;
+    const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }), to });
+    const reading = settle<Gathered>("scan", this.#options.folder, (done) =>
+      gather(cursor.iterator, [], byteLimit, done),
+    );
+    this.#reading = reading.catch(() => undefined);
+    const { rows, isComplete } = await reading.catch(this.#options.onUnreadable);
+    const last = rows.at(-1);
+    if (!isComplete && last) return { rows, next: `${byteString(last[0])}\0` };
+    void this.release();
+    return { rows, next: cursor.to };
+  }
+
+  #checkNotCut(): void {
+    if (this.#isCut) throw new ScanCutError();
+  }
+
+  /** Ends the current iterator once its read has finished. The next read opens another one. Never rejects. */
+  release(): Promise<void> {
+    const cursor = this.#cursor;
+    if (!cursor) return this.#released;
+    this.#cursor = undefined;
+    this.#released = Promise.all([this.#released, this.#reading]).then(
+      () => new Promise((resolve) => cursor.iterator.end(() => resolve())),
+    );
+    return this.#released;
   }
 
   rewind(): void {
-    if (!this.#isCut) this.#iterator?.seek(this.#options.from);
+    void this.release();
+    this.#position = this.history.span.from;
+  }
+
+  /** Gives up the view: further reads fail with a ScanCutError. */
+  cut(): void {
+    this.#isCut = true;
+    this.history.clear();
+  }
+
+  get isCut(): boolean {
+    return this.#isCut;
   }
 
   async close(): Promise<void> {
-    await this.#opened;
+    this.cut();
+    await this.release();
     this.#options.onClosed(this);
-    if (!this.#isCut) await this.#end();
+    this.#ended.resolve();
   }
+}
 
-  /** The database is closed under it: what is still to come is lost. */
-  async cut(): Promise<void> {
-    this.#isCut = true;
-    await this.#end();
-  }
+function least(key: ByteString, other: ByteString | undefined): ByteString {
+  return other !== undefined && other < key ? other : key;
+}
 
-  #end(): Promise<void> {
-    return settle<void>("end scan", this.#options.folder, (done) => this.#iterator?.end(done)).finally(
-      this.#ended.resolve,
-    );
-  }
+interface Gathered {
+  readonly rows: readonly StoreRow[];
+  /** Whether the iterator has reached the end of its range. */
+  readonly isComplete: boolean;
+}
+
+function gather(
+  iterator: LevelDownIterator,
+  rows: StoreRow[],
+  bytesLeft: number,
+  done: (error: Error | null, gathered?: Gathered) => void,
+): void {
+  iterator.next((error, key, value) => {
+    if (error) return done(error);
+    if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, { rows, isComplete: true });
+    rows.push([plainBytes(key), plainBytes(value)]);
+    const left = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
+    if (left <= 0) return done(null, { rows, isComplete: false });
+    gather(iterator, rows, left, done);
+  });
 }
 
 /**

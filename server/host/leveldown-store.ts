@@ -3,12 +3,13 @@ import * as path from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import { bytesOf } from "../base/byte-string.ts";
 import { plainBytes } from "../base/bytes.ts";
 import { DiskError } from "../ports/disk-error.ts";
-import { after } from "../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 import { Gate } from "./gate.ts";
 import { HeldFiles } from "./held-files.ts";
+import { keepHistory } from "./keep-history.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
@@ -43,8 +44,8 @@ const DATABASE = {
   maxFileSize: FILE_BYTES,
   compression: false,
 };
-/** How long scans that are under way may go on before the database is closed under them to be opened again. */
-const SCANS_END_MS = 5000;
+/** A scan that would have to keep more former rows is cut. Compactions wait for scans long before that (`replica/compactor`). */
+const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 /** The store has a fifth of the open files, and LevelDB needs few of them: it maps its tables and closes them. */
 const HELD_FILES_SHARE = 1 / 10;
 const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
@@ -74,6 +75,9 @@ export async function openLeveldownStore(folder: string, care?: StoreCare): Prom
  * then survive a power cut that takes unsynced batches of the old one. So a synced write that follows unsynced
  * ones first makes LevelDB write its buffer to a table file. Writers that always sync never pay for this.
  *
+ * No compaction may see a write while an older snapshot exists (`leveldown-scan` says why). A write stays in LevelDB's write buffer
+ * at least until the next one begins, so each write waits until the snapshots from before the previous write are released.
+ *
  * Once LevelDB has failed in the background, be it for a moment's full disk, it takes no write any more and leaves its
  * half-written files lying. Opening it again removes them; so that is tried once before a full disk counts as a failure.
  */
@@ -82,12 +86,16 @@ class LeveldownStore implements Store {
   readonly #care: StoreCare | undefined;
   readonly #reads = new Gate(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
+  readonly #lookups = new Set<Promise<unknown>>();
   #heldFiles: HeldFiles | undefined;
   #database: LevelDown;
   /** For all writes of one slice; a large one would leave its memory in it for good. */
   #smallBatch: LeveldownBatch;
   #reopening: Promise<void> | undefined;
-  #onScanClosed: () => void = () => {};
+  /** The write that is under way. It never rejects. */
+  #writing: Promise<void> | undefined;
+  /** Resolves when no snapshot is left that is older than the last write. */
+  #released: Promise<void> = Promise.resolve();
   #lastWrite: Promise<void> = Promise.resolve();
   #hasUnsynced = false;
   #isClosed = false;
@@ -109,16 +117,26 @@ class LeveldownStore implements Store {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
-    const values = await this.#read(() =>
-      settle<(Buffer | undefined)[]>("read", this.#folder, (done) =>
-        this.#database.getMany(keys as Buffer[], done as never),
-      ).catch((error: unknown) => this.#unreadable(error)),
-    );
+    const values = await this.#read(() => this.#lookUp(keys));
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
     return values.map((value) => value && plainBytes(value));
   }
 
-  /** Waits outside the gate while the database is opened again: the scans that have to end first go through it. */
+  async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Buffer | undefined)[]> {
+    const lookup = settle<(Buffer | undefined)[]>("read", this.#folder, (done) =>
+      this.#database.getMany(keys as Buffer[], done as never),
+    );
+    this.#lookups.add(lookup);
+    try {
+      return await lookup;
+    } catch (error) {
+      return this.#unreadable(error);
+    } finally {
+      this.#lookups.delete(lookup);
+    }
+  }
+
+  /** Waits outside the gate while the database is opened again. */
   async #read<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       await this.#reopening;
@@ -134,13 +152,33 @@ class LeveldownStore implements Store {
   }
 
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void> {
-    return this.#inOrder(() => this.#writeNow(operations, options.sync));
+    return this.#inOrder(async () => {
+      const written = Promise.withResolvers<void>();
+      this.#writing = written.promise;
+      try {
+        if (this.#scans.size > 0) await this.#keepForScans(operations);
+        await this.#writeNow(operations, options.sync);
+      } finally {
+        this.#released = this.#releaseSnapshots();
+        this.#writing = undefined;
+        written.resolve();
+      }
+    });
+  }
+
+  async #keepForScans(operations: readonly StoreOperation[]): Promise<void> {
+    const scans = [...this.#scans].filter((scan) => !scan.isCut);
+    const histories = scans.map(({ history }) => history);
+    await keepHistory(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
+      this.#unreadable(error),
+    );
+    for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.cut();
   }
 
   /** LevelDB must not be called once it closes: that ends the process. */
   #inOrder(write: () => Promise<void>): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError("write"));
-    const writing = this.#lastWrite.then(write);
+    const writing = this.#lastWrite.then(() => this.#released).then(write);
     this.#lastWrite = writing;
     // Whoever waits for this very write sees the failure; the chain alone must not count as unhandled.
     writing.catch(() => {});
@@ -182,26 +220,31 @@ class LeveldownStore implements Store {
   }
 
   scan(range: StoreRange): StoreScan {
-    const from = asBuffer(range.from);
-    const bounds = { gte: from, ...(range.to && { lt: asBuffer(range.to) }) };
     const scan = new LeveldownScan({
-      from,
+      range,
       folder: this.#folder,
-      open: () => this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES }),
-      isOpenAgain: this.#reopening,
-      reads: this.#reads,
-      onClosed: (closed) => {
-        this.#scans.delete(closed);
-        this.#onScanClosed();
+      open: ({ from, to }) => {
+        if (this.#isClosed) throw this.#closedError("scan");
+        const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
+        return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
+      writing: this.#writing,
+      read: (read) => this.#read(read),
+      onClosed: (closed) => this.#scans.delete(closed),
       onUnreadable: (error) => this.#unreadable(error),
     });
     this.#scans.add(scan);
     return scan;
   }
 
+  /** Resolves when LevelDB has released every snapshot that it holds now. Iterators hold one, and so does `getMany`. */
+  async #releaseSnapshots(): Promise<void> {
+    await Promise.allSettled([...this.#lookups, ...[...this.#scans].map((scan) => scan.release())]);
+  }
+
   async compact(range: StoreRange): Promise<void> {
     await this.#reopening;
+    await this.#released;
     // It writes before it deletes: with nothing in reserve a full disk would be the end.
     if (this.#care && !(await this.#care.spare.secure())) throw new DiskError("compact", this.#folder, noRoom());
     if (this.#isClosed) throw this.#closedError("compact");
@@ -253,7 +296,7 @@ class LeveldownStore implements Store {
   }
 
   async #reopen(): Promise<void> {
-    await this.#endScans();
+    await this.#releaseSnapshots();
     await settle("close", this.#folder, (done) => this.#database.close(done));
     // The opening deletes half-written files, needs their room, and uses their names again.
     await this.#heldFiles?.stop();
@@ -263,20 +306,6 @@ class LeveldownStore implements Store {
     // What had filled the disk may have been our own half-written files.
     this.#care?.spare.hold();
     this.#holdFiles();
-  }
-
-  async #endScans(): Promise<void> {
-    const before = [...this.#scans];
-    const ended = Promise.withResolvers<void>();
-    const look = (): void => {
-      if (before.every((scan) => !this.#scans.has(scan))) ended.resolve();
-    };
-    this.#onScanClosed = look;
-    look();
-    const timer = after(SCANS_END_MS, ended.resolve);
-    await ended.promise;
-    timer.cancel();
-    for (const scan of before) if (this.#scans.has(scan)) await scan.cut();
   }
 
   async sizeOnDisk(): Promise<number> {
@@ -292,6 +321,7 @@ class LeveldownStore implements Store {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#lastWrite.catch(() => {});
+    await this.#releaseSnapshots();
     await this.#heldFiles?.stop();
     await settle("close", this.#folder, (done) => this.#database.close(done));
   }

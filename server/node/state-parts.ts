@@ -53,7 +53,8 @@ export function makeStateParts(
   const turns = new Turns(clock);
   const { tallies = new NodeTallies() } = world;
   const flusher = new StoreFlusher(replica, clock, onFailure, tallies);
-  const hashing = new Hashing({ replica, flusher, pins, views, turns, tallies });
+  const reads = { replica, flusher, pins, views, turns, tallies };
+  const hashing = new Hashing(reads);
   return {
     applied,
     turns,
@@ -64,15 +65,11 @@ export function makeStateParts(
     tallies,
     openReads: () => pins.count + views.count,
     compactor: new Compactor({
-      replica,
-      flusher,
-      pins,
+      ...reads,
       hashing,
-      turns,
       clock,
       logger,
       onFailure,
-      tallies,
       batchLimit: config.compactionBatchLimit,
       pauseMs: config.compactionPauseMs,
     }),

@@ -1,4 +1,5 @@
 import type { CompactionJob } from "../mvcc/mvcc.ts";
+import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import type { Revision } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -10,10 +11,15 @@ import type { Replica } from "../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import type { Turns } from "./turns.ts";
 
+/** What compactions may delete while a snapshot or a hash is being read. Beyond it they wait for that read. */
+const MAX_BYTES_UNDER_VIEWS = 16 * 1024 * 1024;
+
 export interface CompactorOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
   readonly pins: Pins;
+  /** Snapshots and hashes that are being read. The store keeps the rows that are deleted under them in memory. */
+  readonly views: Pins;
   readonly hashing: Hashing;
   readonly turns: Turns;
   readonly clock: Clock;
@@ -30,6 +36,7 @@ export class Compactor {
   readonly #options: CompactorOptions;
   readonly #tallies: NodeTallies;
   #isRunning = false;
+  #bytesUnderViews = 0;
   #waiters: { readonly revision: Revision; readonly resolve: () => void }[] = [];
 
   constructor(options: CompactorOptions) {
@@ -73,6 +80,14 @@ export class Compactor {
     }
   }
 
+  /** Counts rows that are about to be deleted under open views. Says whether those views have to end first. */
+  #exceedsViews(rows: readonly KeyVersion[]): boolean {
+    this.#bytesUnderViews = this.#options.views.count === 0 ? 0 : this.#bytesUnderViews + recordBytes(rows);
+    if (this.#bytesUnderViews <= MAX_BYTES_UNDER_VIEWS) return false;
+    this.#bytesUnderViews = 0;
+    return true;
+  }
+
   async #compact(job: CompactionJob): Promise<void> {
     const { replica, pins, turns, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
@@ -91,9 +106,10 @@ export class Compactor {
     const { compaction } = this.#tallies;
     let sliceStartMs = clock.monotonicMs();
     for (const rows of machine.mvcc.compactionSlices(job)) {
+      compaction.indexPauseMs.observe(clock.monotonicMs() - sliceStartMs);
+      if (this.#exceedsViews(rows)) await this.#options.views.earlierReleased();
       if (replica.machine !== machine) return;
       const indexedMs = clock.monotonicMs();
-      compaction.indexPauseMs.observe(indexedMs - sliceStartMs);
       machine.mvcc.deleteRows(rows);
       compaction.rowsPauseMs.observe(clock.monotonicMs() - indexedMs);
       deleted += rows.length;

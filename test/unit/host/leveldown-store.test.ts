@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRequire } from "node:module";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { againIfCut, ScanCutError } from "../../../server/backend/scan-cut-error.ts";
 import type { Store, StoreRange, StoreRow } from "../../../server/backend/store.ts";
 import { must } from "../../../server/base/assert.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
@@ -215,7 +214,6 @@ describe("a store that is opened again after a full disk", () => {
   };
 
   afterEach(() => {
-    vi.useRealTimers();
     vi.restoreAllMocks();
   });
 
@@ -226,35 +224,17 @@ describe("a store that is opened again after a full disk", () => {
     });
   }
 
-  test("lets scans end first, however many reads wait for it", async () => {
-    const store = await openWithRows(() => {});
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    const scan = store.scan(all);
-    fillDisk();
-    const writing = store.write([put("c", "3")], { sync: true });
-    await vi.waitUntil(() => vi.getTimerCount() > 0);
-    const reads = Array.from({ length: 10 }, () => store.getMany([text("a")]));
-    expect(await drain(scan, 1)).toHaveLength(2);
-    await writing;
-    expect(await Promise.all(reads)).toEqual(Array.from({ length: 10 }, () => [text("1")]));
-    await store.close();
-  });
-
-  test("cuts a scan that takes too long: it can be repeated, and the store counts as readable", async () => {
+  test("keeps the view of a scan, and serves the reads that waited", async () => {
     const unreadable = vi.fn();
     const store = await openWithRows(unreadable);
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    const slow = store.scan(all);
-    await slow.next(1);
+    const scan = store.scan(all);
+    await scan.next(1);
     fillDisk();
-    const writing = store.write([put("c", "3")], { sync: true });
-    await vi.waitUntil(() => vi.getTimerCount() > 0);
-    vi.runOnlyPendingTimers();
+    const writing = store.write([put("b", "changed"), put("c", "3")], { sync: true });
+    const reads = Array.from({ length: 10 }, () => store.getMany([text("a")]));
     await writing;
-    await expect(slow.next(1)).rejects.toThrow(ScanCutError);
-    const scans = [slow, store.scan(all)];
-    expect(await againIfCut(() => drain(scans.shift() ?? slow, 1))).toHaveLength(3);
-    await slow.close();
+    expect(await drain(scan, 1)).toEqual([[text("b"), text("2")]]);
+    expect(await Promise.all(reads)).toEqual(Array.from({ length: 10 }, () => [text("1")]));
     expect(unreadable).not.toHaveBeenCalled();
     await store.close();
   });
@@ -324,6 +304,7 @@ test("what a compaction could not free for a scan's sake is freed when that ends
   await store.compact(all);
   await store.write([put("a", "")], { sync: true });
   const scan = store.scan(all);
+  await scan.next(1);
   await store.compact(all);
   expect(await store.sizeOnDisk()).toBeGreaterThan(1_000_000);
   await scan.close();

@@ -21,19 +21,30 @@ function setUp() {
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
   const replica = { machine: machineAt(100).machine, store: new MemoryStore(), storeFolder: "", confState: CONF_STATE };
-  const [pins, turns] = [new Pins(), new Turns(clock)];
+  const [pins, views, turns] = [new Pins(), new Pins(), new Turns(clock)];
   const flusher = new StoreFlusher(replica, clock, onFailure);
-  const hashing = new Hashing({ replica, flusher, pins, views: new Pins(), turns });
+  const hashing = new Hashing({ replica, flusher, pins, views, turns });
   const logger = { info: () => undefined } as never;
   const limits = { batchLimit: 1000, pauseMs: 1 };
-  const compactor = new Compactor({ replica, flusher, pins, hashing, turns, clock, logger, ...limits, onFailure });
+  const compactor = new Compactor({
+    replica,
+    flusher,
+    pins,
+    views,
+    hashing,
+    turns,
+    clock,
+    logger,
+    ...limits,
+    onFailure,
+  });
   const runOn = async (): Promise<void> => {
     for (let turn = 0; turn < 50; turn++) {
       clock.advance(1);
       await new Promise(setImmediate);
     }
   };
-  return { replica, pins, hashing, compactor, failures, runOn };
+  return { replica, pins, views, hashing, compactor, failures, runOn };
 }
 
 test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
@@ -93,4 +104,23 @@ test("HashKV that waits for a queued compaction goes on when a snapshot overtake
   hashing.hashKv(60).catch((error: unknown) => (answer = error));
   await runOn();
   expect(answer).toMatchObject({ fault: "compacted" });
+});
+
+test.each([
+  ["a few rows, it does not wait", 10, 0],
+  ["more than 16 MiB, it waits", 1_000_000, 1],
+])("when a compaction deletes %s for a snapshot that is being read", async (_, valueBytes, waitingJobs) => {
+  const { replica, views, compactor, runOn } = setUp();
+  const made = new TestMachine();
+  for (let at = 0; at < 20; at++) made.put("a", "v".repeat(valueBytes));
+  replica.machine = made.machine;
+  const { mvcc } = made.machine;
+  const unpin = views.pin();
+  mvcc.scheduleCompaction(mvcc.currentRevision);
+  compactor.start();
+  for (let round = 0; round < 5; round++) await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(waitingJobs);
+  unpin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(0);
 });
