@@ -23,6 +23,7 @@ import { isSecure } from "../rpc/tls-peer.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
 import { clientAccounts } from "./client-accounts.ts";
 import { logRejection } from "./client-rejections.ts";
+import { EarlyConnections } from "./early-connections.ts";
 
 /** etcd's grpc overhead on top of --max-request-bytes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -81,8 +82,8 @@ export class ClientPort {
   readonly #share: ConnectionShare;
   readonly #listeners: SharedListener[] = [];
   readonly #urls: ServerUrl[] = [];
-  #early: (() => void)[] | undefined = [];
-  #earlyProbes: (() => void)[] | undefined = [];
+  readonly #early = new EarlyConnections();
+  readonly #earlyProbes = new EarlyConnections();
   #plainConnections = 0;
   #threads: ConnectionThreads | undefined;
   #grpc: GrpcServer | undefined;
@@ -124,8 +125,7 @@ export class ClientPort {
   /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
   startProbes(probes: HttpAnswer): void {
     this.#probes = httpServers(this.#guard, probes, this.accounts);
-    for (const serve of this.#earlyProbes?.splice(0) ?? []) serve();
-    this.#earlyProbes = undefined;
+    this.#earlyProbes.start();
   }
 
   /**
@@ -134,7 +134,7 @@ export class ClientPort {
    */
   startHttp(http: HttpServices): void {
     this.#makeHttp(http);
-    this.#serveEarly();
+    this.#early.start();
   }
 
   /** Serves both, the connections that have been waiting first. */
@@ -165,7 +165,7 @@ export class ClientPort {
       ...(services.onCallStart && { onCallStart: services.onCallStart }),
       ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
     });
-    this.#serveEarly();
+    this.#early.start();
     for (const url of this.#urls) {
       this.#logger.info("ready to serve client requests", { address: url.text });
       const kind = isTlsUrl(url)
@@ -221,13 +221,13 @@ export class ClientPort {
       http1: (socket) => {
         count(socket);
         if (http === "none") socket.destroy();
-        else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http1"));
+        else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http1"));
       },
       http2: (socket: Socket) => {
         count(socket);
-        if (grpc) this.#whenStarted("all", () => this.#serveGrpc(socket));
+        if (grpc) this.#whenStarted("all", socket, () => this.#serveGrpc(socket));
         else if (http === "none") socket.destroy();
-        else this.#whenStarted(http, () => this.#serveHttp(socket, http, "http2"));
+        else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http2"));
       },
       onRejected: logRejection(this.#logger),
     };
@@ -257,15 +257,7 @@ export class ClientPort {
     else socket.destroy();
   }
 
-  #serveEarly(): void {
-    const early = this.#early ?? [];
-    this.#early = undefined;
-    for (const serve of early) serve();
-  }
-
-  #whenStarted(kind: Pages, serve: () => void): void {
-    const early = kind === "probes" ? this.#earlyProbes : this.#early;
-    if (early) early.push(serve);
-    else serve();
+  #whenStarted(kind: Pages, socket: Socket, serve: () => void): void {
+    (kind === "probes" ? this.#earlyProbes : this.#early).add(socket, serve);
   }
 }

@@ -99,16 +99,23 @@ describe.each([
   });
 });
 
-test("connections in threads of their own leave no socket while the member waits for its cluster", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2, flags: ["--connection-threads=1"] });
-  onTestFinished(() => cluster.destroy());
-  const lonely = cluster.member(0);
-  lonely.start();
-  const probe = await waitUntil("its client port is open", async () => {
-    const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
-    await once(socket, "connect");
-    return socket.resume();
-  });
-  probe.write(VERSION);
-  await hangUp(probe);
-});
+test.each([0, 1])(
+  "with %i connection threads, a probe that hangs up leaves no socket while the member waits for its cluster",
+  async (threads) => {
+    const cluster = await Cluster.create({
+      binary: serverBinary("source"),
+      size: 2,
+      flags: [`--connection-threads=${String(threads)}`],
+    });
+    onTestFinished(() => cluster.destroy());
+    const lonely = cluster.member(0);
+    lonely.start();
+    const probe = await waitUntil("its client port is open", async () => {
+      const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
+      await once(socket, "connect");
+      return socket.resume();
+    });
+    probe.write(VERSION);
+    await hangUp(probe);
+  },
+);
