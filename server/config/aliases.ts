@@ -39,7 +39,7 @@ export function replacementOf(alias: Alias, value = "true"): string {
   return alias.gate === undefined ? `--${alias.flag ?? ""}` : `--feature-gates=${alias.gate}=${value}`;
 }
 
-/** The warning for a start that uses the alias. etcd 3.6's tests look for this text. */
+/** The warning for a start that uses the alias, in etcd 3.6's words. */
 export function deprecationOf(alias: Alias, value: string): string {
   return `--${alias.name} is deprecated in v3.6 and will be decommissioned in v3.7. Use '${replacementOf(alias, value)}' instead.`;
 }
