@@ -13,6 +13,8 @@ export interface PodCluster {
   readonly folder: string;
   /** `kvorum`, as it is started. */
   readonly command: readonly string[];
+  /** For a release that has no ports for metrics and health. */
+  readonly lacksProbePorts?: boolean;
 }
 
 type PodPorts = Readonly<Record<"client" | "peer" | "health", number>>;
@@ -61,8 +63,7 @@ export class Pod {
         `--peer-host-suffix=${PEER_HOST_SUFFIX}`,
         `--data-dir=${join(volume, "data")}`,
         `--client-port=${String(ports.client)}`,
-        "--metrics-port=0",
-        `--health-port=${String(ports.health)}`,
+        ...(cluster.lacksProbePorts === true ? [] : ["--metrics-port=0", `--health-port=${String(ports.health)}`]),
         `--peer-port=${String(ports.peer)}`,
         "--listen-host=127.0.0.1",
         "--",

@@ -9,7 +9,7 @@ export interface Release {
   readonly opensCurrentData: boolean;
 }
 
-/** Oldest first. After adding one, run `node test/promises/run.ts --record` and commit its list of interfaces. */
+/** Oldest first. To add one, list it here and run the full form with `--update`, which records its interfaces. */
 export const RELEASES: readonly Release[] = [
   // `npm ci` refuses this commit's lock file.
   { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },

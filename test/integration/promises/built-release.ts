@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../tools/cache-folder.ts";
-import { repositoryRoot } from "../../tools/repository-root.ts";
+import { cacheFolder } from "../../../tools/cache-folder.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Release } from "./releases.ts";
 
 /** Returns a folder with the release's sources, dependencies and `dist`. It is built once, in the cache folder. */

@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { loadConfig } from "../../../server/config/load-config.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { forAll } from "../../support/lifetime.ts";
+import { brokenPromises, interfacesOf, listFile } from "./interfaces.ts";
+import { RELEASES } from "./releases.ts";
+
+/** The short form: compares the current build with the committed lists. `releases.test.ts` builds the releases. */
+const current = forAll(() => interfacesOf(repositoryRoot));
+
+function isUndefinedFlag(...args: readonly string[]): boolean {
+  const loaded = loadConfig({ args, env: {}, readFile: () => "" });
+  return loaded.kind === "refused" && loaded.message.includes("not defined");
+}
+
+describe.each(RELEASES)("of $name", (release) => {
+  const released = readFileSync(listFile(release), "utf8").trimEnd().split("\n");
+
+  test("every command, flag, route, metric, chart value, CRD field and client export is still there", () => {
+    expect(brokenPromises(released, current())).toEqual([]);
+  });
+
+  test("the default mode takes every server flag except those of v2 discovery, which 3.6 takes", () => {
+    const flags = released.flatMap((line) => {
+      const [, flag, value] = /^default etcd (\S+) '(.*)'$/.exec(line) ?? [];
+      return flag === undefined ? [] : [`${flag}=${String(value)}`];
+    });
+    expect(flags.length).toBeGreaterThan(100);
+    expect(flags.filter((flag) => isUndefinedFlag(flag))).toEqual(["--discovery=", "--discovery-proxy="]);
+    expect(flags.filter((flag) => isUndefinedFlag("--compatibility=3.6", flag))).toEqual([]);
+  });
+});
+
+test("a removal and a newly required field are breaks; an addition and a relaxation are not", () => {
+  const released = ["flag etcd --old", "crd v1/A.spec is object", "crd v1/A.spec requires relaxed"];
+  const now = [
+    "flag etcd --new",
+    "crd v1/A.spec is object",
+    "crd v1/A.spec requires b",
+    "crd v1/A.spec.new requires c",
+  ];
+  expect(brokenPromises(released, now)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
+});

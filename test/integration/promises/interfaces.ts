@@ -1,0 +1,41 @@
+import { join } from "node:path";
+import { commandInterfaces } from "./command-interfaces.ts";
+import { fileInterfaces } from "./file-interfaces.ts";
+import type { Release } from "./releases.ts";
+import { servedInterfaces } from "./served-interfaces.ts";
+
+/** Changes that were made on purpose. Each has an upgrade step in the changelog. */
+const DELIBERATE: readonly RegExp[] = [
+  /^chart values\.watchNamespaces defaults to \[\]$/,
+  /^chart values\.image\.repository defaults to /,
+  // --compatibility=3.6 brings these back.
+  /^(?:metric|label) member etcd_debugging_store_/,
+];
+
+/** Everything that users can rely on in a built tree, one sorted line each. */
+export async function interfacesOf(root: string): Promise<readonly string[]> {
+  const lines = [
+    ...(await servedInterfaces(root)),
+    ...(await commandInterfaces(root)),
+    ...(await fileInterfaces(root)),
+  ];
+  return [...new Set(lines)].toSorted();
+}
+
+/** The committed list of a release's interfaces. */
+export function listFile({ name }: Release): string {
+  return join(import.meta.dirname, `interfaces-${name}.txt`);
+}
+
+/** The interfaces of a release that are gone, and the inputs that have become required since. */
+export function brokenPromises(released: readonly string[], current: readonly string[]): readonly string[] {
+  const [before, now] = [new Set(released), new Set(current)];
+  const gone = released.filter((line) => !now.has(line) && !line.includes(" requires "));
+  const newlyRequired = current.filter((line) => {
+    const [path = "", name] = line.split(" requires ");
+    return (
+      name !== undefined && !before.has(line) && before.has(`${path} is object`) && !/^crd [\w/]+\.status/.test(path)
+    );
+  });
+  return [...gone, ...newlyRequired].filter((line) => !DELIBERATE.some((pattern) => pattern.test(line)));
+}

@@ -1,0 +1,59 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ClusterMember } from "../../support/cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { HandOperator } from "../../support/hand-operator.ts";
+import { atEnd } from "../../support/lifetime.ts";
+import { Pod, type PodCluster } from "../../support/pod.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
+
+/** Starts the `etcd` of a built tree as a cluster of one, on `FOLDER/data`. */
+export async function runningMember(
+  root: string,
+  folder = tempFolder(),
+  ...flags: readonly string[]
+): Promise<ClusterMember> {
+  const [clientUrl = "", peerUrl = ""] = (await freePorts(2)).map((port) => `http://127.0.0.1:${String(port)}`);
+  const command = [
+    join(root, "dist/bin/etcd"),
+    `--data-dir=${join(folder, "data")}`,
+    `--listen-client-urls=${clientUrl}`,
+    `--advertise-client-urls=${clientUrl}`,
+    `--listen-peer-urls=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=default=${peerUrl}`,
+    ...flags,
+  ];
+  const member = new ClusterMember({ name: "default", folder, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
+  killAtEnd(member);
+  member.start();
+  await member.ready();
+  return member;
+}
+
+/** The settings of pods that run the `kvorum member` of a built tree. */
+export function podCluster(root: string, { signer }: HandOperator): PodCluster {
+  const command = [join(root, "dist/bin/kvorum")];
+  const lacksProbePorts = !readFileSync(join(root, "server/cli/member.ts"), "utf8").includes("--health-port");
+  return { clusterUid: CLUSTER_UID, publicKey: signer.publicKey, folder: tempFolder(), command, lacksProbePorts };
+}
+
+/** Starts `kvorum member` and gives it the permit for a new cluster. */
+export async function foundedPod(root: string, operator = new HandOperator(CLUSTER_UID, () => [])): Promise<Pod> {
+  const pod = await Pod.create(podCluster(root, operator), "x-0", "first");
+  killAtEnd(pod.server);
+  await pod.start();
+  const { error } = await operator.offer(pod, operator.newPermit(pod));
+  if (error !== "") throw new Error(`the pod refused its permit: ${error}`);
+  await pod.reaches("Running");
+  return pod;
+}
+
+export function killAtEnd(member: ClusterMember): void {
+  atEnd(async () => {
+    member.client.close();
+    await member.kill();
+  });
+}

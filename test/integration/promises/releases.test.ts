@@ -1,0 +1,107 @@
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { hexId } from "../../../server/base/ids.ts";
+import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import type { ClusterMember } from "../../support/cluster.ts";
+import { HandOperator } from "../../support/hand-operator.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+import { builtRelease } from "./built-release.ts";
+import { interfacesOf, listFile } from "./interfaces.ts";
+import { CLUSTER_UID, foundedPod, killAtEnd, podCluster, runningMember } from "./members.ts";
+import { RELEASES } from "./releases.ts";
+import { contentsOf, writeSample } from "./sample-data.ts";
+
+/** The full form, with KVORUM_PROMISES=all: builds every release, and runs it on the same data as the current build. */
+const IS_WANTED = process.env["KVORUM_PROMISES"] === "all";
+const BUILD_TIMEOUT_MS = 30 * 60_000;
+/** Few enough entries that the log is compacted while the sample is written. */
+const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
+
+function run(root: string, program: string, ...args: readonly string[]): string {
+  return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
+}
+
+/** Starts a member on the folder, expects the contents, and shows that it takes writes. Returns the new contents. */
+async function expectOpens(root: string, folder: string, expected: unknown, ...flags: string[]): Promise<unknown> {
+  const member = await runningMember(root, folder, ...FLAGS, ...flags);
+  expect(await contentsOf(member.client)).toEqual(expected);
+  await writeSample(member.client, `after-${String(member.pid)}`);
+  const contents = await contentsOf(member.client);
+  await member.stop();
+  return contents;
+}
+
+async function filledMember(root: string, folder: string, ...flags: string[]): Promise<[ClusterMember, unknown]> {
+  const member = await runningMember(root, folder, ...FLAGS, ...flags);
+  await writeSample(member.client, "before");
+  return [member, await contentsOf(member.client)];
+}
+
+/** The tests that one build's data open in another. */
+function dataOpens(writer: () => string, reader: () => string, isReversible: boolean): void {
+  test.each([
+    ["after a clean stop", "stop", false],
+    ["after a crash", "kill", false],
+    ["with a separate WAL folder", "stop", true],
+  ] as const)("a data dir %s", async (_, ending, hasWalFolder) => {
+    const folder = tempFolder();
+    const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
+    const [member, written] = await filledMember(writer(), folder, ...flags);
+    await member[ending]();
+    const contents = await expectOpens(reader(), folder, written, ...flags);
+    if (isReversible) await expectOpens(writer(), folder, contents, ...flags);
+  });
+
+  test("the volume of a pod, without a new permit", async () => {
+    const operator = new HandOperator(CLUSTER_UID, () => []);
+    const pod = await foundedPod(writer(), operator);
+    await writeSample(pod.server.client, "before");
+    const written = await contentsOf(pod.server.client);
+    await pod.server.stop();
+    const next = pod.recreated({ uid: "second", cluster: podCluster(reader(), operator) });
+    killAtEnd(next.server);
+    await (await next.start()).reaches("Running");
+    expect(await contentsOf(next.server.client)).toEqual(written);
+  });
+
+  test("a backup with its manifest, and a data dir that was restored from it", async () => {
+    const [member, written] = await filledMember(writer(), tempFolder());
+    const [store, fetched, restored] = [tempFolder(), tempFolder(), tempFolder()];
+    const key = "ns/x/uid/nightly/snapshot.db";
+    const job = [`--store=file://${store}`, `--key=${key}`, `--result-file=${join(store, "result")}`];
+    const clusterId = hexId((await member.client.status()).header?.clusterId ?? 0n);
+    const source = [`--endpoint=${member.clientUrl}`, `--peer-port=${new URL(member.peerUrl).port}`];
+    const names = ["--backup=nightly", "--cluster-uid=uid", `--cluster-id=${clusterId}`];
+    run(writer(), "kvorum-operator", "backup-upload", ...job, ...source, ...names);
+    expect(run(reader(), "kvorum-operator", "backup-verify", ...job)).toContain('"ok":true');
+    const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
+    run(reader(), "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
+    await expectOpens(reader(), fetched, written);
+    run(writer(), "etcdutl", "snapshot", "restore", join(store, key), `--data-dir=${join(restored, "data")}`);
+    await expectOpens(reader(), restored, written);
+  });
+}
+
+describe.runIf(IS_WANTED).each(RELEASES)("release $name", (release) => {
+  const [released, current] = [(): string => builtRelease(release), (): string => repositoryRoot];
+  beforeAll(() => void released(), BUILD_TIMEOUT_MS);
+
+  test("has the interfaces in its committed list", async () => {
+    await expect(`${(await interfacesOf(released())).join("\n")}\n`).toMatchFileSnapshot(listFile(release));
+  });
+
+  test("has chart values that the current chart renders", () => {
+    const values = `--values=${join(released(), "charts/kvorum/values.yaml")}`;
+    const args = ["template", "kvorum", join(current(), "charts/kvorum"), "--kube-version=1.34.0", values];
+    expect(execFileSync(kubernetesBinary("helm"), args, { encoding: "utf8", maxBuffer: 1 << 26 })).toContain(
+      "kind: Deployment",
+    );
+  });
+
+  describe("writes data that the current build opens:", () => dataOpens(released, current, release.opensCurrentData));
+  describe.runIf(release.opensCurrentData)("opens data that the current build writes:", () =>
+    dataOpens(current, released, true),
+  );
+});

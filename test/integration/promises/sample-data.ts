@@ -1,0 +1,38 @@
+import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import type { EtcdClient } from "../../support/etcd-client.ts";
+
+const TIMEOUT_MS = 60_000;
+const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
+
+/** Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` keeps several rounds apart. */
+export async function writeSample(client: EtcdClient, name: string): Promise<void> {
+  const keyOf = (index: number): Buffer => Buffer.from(`${name}/${String(index)}`);
+  for (let at = 0; at < 150; at++) {
+    await client.call(KV.method.put, { key: keyOf(at % 50), value: Buffer.alloc(at * 100, at) }, TIMEOUT_MS);
+  }
+  const { header } = await client.call(KV.method.deleteRange, { key: keyOf(1), rangeEnd: keyOf(2) }, TIMEOUT_MS);
+  await client.call(KV.method.compact, { revision: (header?.revision ?? 0n) - 20n, physical: true }, TIMEOUT_MS);
+  await client.call(Auth.method.roleAdd, { name }, TIMEOUT_MS);
+  await client.call(Auth.method.roleGrantPermission, { name, perm: { key: keyOf(0) } }, TIMEOUT_MS);
+  await client.call(Auth.method.userAdd, { name, password: "secret" }, TIMEOUT_MS);
+  await client.call(Auth.method.userGrantRole, { user: name, role: name }, TIMEOUT_MS);
+  const { ID: lease } = await client.call(Lease.method.leaseGrant, { TTL: 100_000n }, TIMEOUT_MS);
+  await client.call(KV.method.put, { key: keyOf(1), lease }, TIMEOUT_MS);
+}
+
+/** What clients can see of the data: keys now and earlier, their hash, leases, users and roles. */
+export async function contentsOf(client: EtcdClient): Promise<unknown> {
+  const { header, kvs } = await client.call(KV.method.range, EVERY_KEY, TIMEOUT_MS);
+  const revision = header?.revision ?? 0n;
+  const earlier = await client.call(KV.method.range, { ...EVERY_KEY, revision: revision - 10n }, TIMEOUT_MS);
+  const { hash, compactRevision } = await client.call(Maintenance.method.hashKV, { revision }, TIMEOUT_MS);
+  const { leases } = await client.call(Lease.method.leaseLeases, {}, TIMEOUT_MS);
+  const users = [];
+  for (const name of (await client.call(Auth.method.userList, {}, TIMEOUT_MS)).users) {
+    const { roles } = await client.call(Auth.method.userGet, { name }, TIMEOUT_MS);
+    const { perm } = await client.call(Auth.method.roleGet, { role: name }, TIMEOUT_MS);
+    users.push({ name, roles, perm });
+  }
+  const leaseIds = new Set(leases.map(({ ID }) => ID));
+  return { revision, kvs, earlier: earlier.kvs, hash, compactRevision, leaseIds, users };
+}

@@ -1,0 +1,152 @@
+import { once } from "node:events";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { connect, type IncomingHttpHeaders } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { ClusterMember } from "../../support/cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { atEnd } from "../../support/lifetime.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { foundedPod, runningMember } from "./members.ts";
+
+/** Routes that the sources do not spell out as one string. */
+const COMPOSED_PATHS = ["/health", "/livez", "/readyz", "/livez/serializable_read", "/debug/vars", "/v3beta/kv/range"];
+const ROUTE_TIMEOUT_MS = 30_000;
+const UNIMPLEMENTED = "12";
+
+/** The routes, gRPC methods and metrics that the programs of a built tree serve, found by running them. */
+export async function servedInterfaces(root: string): Promise<readonly string[]> {
+  const paths = pathsIn(root);
+  const [methods, routes] = [paths.filter(isMethod), paths.filter((path) => !isMethod(path))];
+  const [member, pod, operator] = await Promise.all([runningMember(root), foundedPod(root), startOperator(root)]);
+  const proxy = await startProxy(root, member.clientUrl);
+  await member.client.put("key", "value");
+  return [
+    ...(await metricLines("member", `${member.clientUrl}/metrics`)),
+    ...(await metricLines("proxy", `${proxy}/proxy/metrics`)),
+    ...(await metricLines("operator", `${operator}/metrics`)),
+    ...(await methodLines(member.clientUrl, methods)),
+    ...(await routeLines("client", member.clientUrl, routes)),
+    ...(await routeLines("peer", member.listenPeerUrl, routes)),
+    ...(await routeLines("pod-peer", pod.server.listenPeerUrl, routes)),
+    ...(await routeLines("proxy", proxy, routes)),
+    ...(await routeLines("operator", operator, routes)),
+  ];
+}
+
+/** Every string in the sources that looks like a path. Only the answers of the programs say which of them are routes. */
+function pathsIn(root: string): readonly string[] {
+  const sources = globSync(["server/**/*.ts", "operator/observability/*.ts"], { cwd: root });
+  const found = sources.flatMap(
+    (name) => readFileSync(join(root, name), "utf8").match(/(?<=")\/\w[\w./-]*(?=")/g) ?? [],
+  );
+  return [...new Set([...found, ...COMPOSED_PATHS])];
+}
+
+function isMethod(path: string): boolean {
+  return /^\/[\w.]+\.[A-Z]\w*\/[A-Z]\w*$/.test(path);
+}
+
+/** The bodies are malformed, so no route changes anything. A watch responds only to a valid request. */
+async function routeLines(port: string, url: string, paths: readonly string[]): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const path of paths) {
+    const body = path === "/v3/watch" ? '{"create_request":{"key":"AA=="}}' : "malformed";
+    const request = path.startsWith("/v3") ? { method: "POST", body } : {};
+    const signal = AbortSignal.timeout(ROUTE_TIMEOUT_MS);
+    const response = await fetch(url + path, { ...request, signal, redirect: "manual" }).catch((cause: unknown) => {
+      throw new Error(`no response for ${path} on the ${port} port`, { cause });
+    });
+    await response.body?.cancel();
+    if (response.status !== 404) lines.push(`route ${port} ${path}`);
+  }
+  return lines;
+}
+
+async function methodLines(url: string, methods: readonly string[]): Promise<readonly string[]> {
+  const session = connect(url);
+  const lines: string[] = [];
+  for (const method of methods) {
+    const call = session.request({
+      ":method": "POST",
+      ":path": method,
+      "content-type": "application/grpc",
+      te: "trailers",
+    });
+    let status: unknown;
+    const note = (headers: IncomingHttpHeaders): void => void (status ??= headers["grpc-status"]);
+    // One message of one byte, which no decoder accepts.
+    call
+      .on("response", note)
+      .on("trailers", note)
+      .resume()
+      .end(Buffer.of(0, 0, 0, 0, 1, 0xff));
+    await once(call, "close");
+    if (status !== UNIMPLEMENTED) lines.push(`rpc ${method}`);
+  }
+  session.close();
+  return lines;
+}
+
+/** Names and types, and the labels that show in a short run. Which of the runtime's metrics have samples is up to chance. */
+async function metricLines(program: string, url: string): Promise<readonly string[]> {
+  const text = await (await fetch(url)).text();
+  const lines = Array.from(text.matchAll(/^# TYPE (.*)$/gm), ([, family]) => `metric ${program} ${String(family)}`);
+  for (const [, name = "", labels = ""] of text.matchAll(/^(?!nodejs_|go_)(\w+)\{(.*)\} \S+$/gm)) {
+    for (const [label] of labels.matchAll(/(?<=^|",)\w+(?==")/g)) lines.push(`label ${program} ${name} ${label}`);
+  }
+  return lines;
+}
+
+function startProxy(root: string, endpoint: string): Promise<string> {
+  return startProgram((address, folder) => [
+    join(root, "dist/bin/etcd"),
+    "grpc-proxy",
+    "start",
+    `--endpoints=${endpoint}`,
+    `--listen-addr=${address}`,
+    `--data-dir=${folder}`,
+  ]);
+}
+
+/** An operator whose API server is a stub that is never ready. It serves its probes and metrics all the same. */
+async function startOperator(root: string): Promise<string> {
+  const api = createServer((_, response) => response.writeHead(503).end()).listen(0, "127.0.0.1");
+  atEnd(() => api.close());
+  await once(api, "listening");
+  const cluster = {
+    server: `http://127.0.0.1:${String((api.address() as AddressInfo).port)}`,
+    "insecure-skip-tls-verify": true,
+  };
+  const kubeconfig = join(tempFolder(), "kubeconfig");
+  const config = {
+    clusters: [{ name: "stub", cluster }],
+    users: [{ name: "stub", user: {} }],
+    contexts: [{ name: "stub", context: { cluster: "stub", user: "stub", namespace: "default" } }],
+    "current-context": "stub",
+  };
+  writeFileSync(kubeconfig, JSON.stringify({ apiVersion: "v1", kind: "Config", ...config }));
+  return startProgram((address) => [
+    join(root, "dist/bin/kvorum-operator"),
+    "run",
+    "--image=kvorum",
+    `--kubeconfig=${kubeconfig}`,
+    `--metrics-addr=${address}`,
+    `--health-addr=${address}`,
+  ]);
+}
+
+/** Resolves with the program's URL once it answers there. */
+async function startProgram(command: (address: string, folder: string) => readonly string[]): Promise<string> {
+  const [address, folder] = [`127.0.0.1:${String((await freePorts(1))[0])}`, tempFolder()];
+  const url = `http://${address}`;
+  const urls = { clientUrl: url, peerUrl: url, listenPeerUrl: url };
+  const program = new ClusterMember({ name: address, folder, ...urls, command: command(address, folder) });
+  program.start();
+  atEnd(() => program.kill());
+  await waitUntil(`${address} answers`, async () => (program.isRunning ? fetch(url).catch(() => undefined) : "exited"));
+  if (!program.isRunning) throw new Error(`${command(address, folder).join(" ")} exited:\n${program.lastLog()}`);
+  return url;
+}
