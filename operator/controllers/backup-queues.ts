@@ -1,4 +1,4 @@
-import { keyOf } from "../kube/object-key.ts";
+import { keyOf, keyText } from "../kube/object-key.ts";
 import type { WorkQueue } from "../kube/work-queue.ts";
 import { outcomeOf } from "../plan/ended-backup.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
@@ -42,6 +42,15 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
   informers.schedules.onChange((key) => schedules.add(key));
   informers.schedules.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.restores.onChange((key) => restores.add(key));
+  // A backup that a restore no longer reads may be beyond its schedule's retention.
+  const schedulesOf = (store: string): void => {
+    for (const schedule of informers.schedules.byIndex(BY_STORE, store)) schedules.add(keyOf(schedule));
+  };
+  informers.restores.onIndexChange(BY_STORE, schedulesOf);
+  informers.restores.onIndexChange(BY_BACKUP, (key) => {
+    const backup = informers.backups.get(key);
+    if (backup) schedulesOf(keyText({ namespace: backup.metadata.namespace, name: backup.spec.storeRef.name }));
+  });
   // One in place is the cluster's to do.
   informers.restores.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
   informers.clusters.onChange((key) => dependentsOf(BY_CLUSTER_REF, key));

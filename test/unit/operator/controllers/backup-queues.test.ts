@@ -72,7 +72,7 @@ describe("a change is told to whom it may matter", () => {
     [
       "a restore",
       () => it.patch("restores", "r", { metadata: { labels: { a: "b" } } }),
-      ["cluster ns/y", "restore ns/r"],
+      ["cluster ns/y", "restore ns/r", "schedule ns/h"],
     ],
   ])("%s", async (_what, change, expected) => {
     await change();
