@@ -7,6 +7,9 @@ watchAllNamespaces: false
 # whoever applies an object of Kvorum there, and refuse to delete a namespace of the list. Turn it off where there are several operators.
 guardNamespaces: true
 
+# The DNS domain of this Kubernetes cluster. The members' certificates name it.
+clusterDomain: cluster.local
+
 # Leave the user and group ids of all pods to OpenShift. helm install detects it; helm template has to be told.
 openShift: false
 

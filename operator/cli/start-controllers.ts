@@ -43,6 +43,7 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
         version: OPERATOR_VERSION,
         podNamespace: ownNamespace,
         assignsUserIds: config.assignedUserIds,
+        clusterDomain: config.clusterDomain,
         permitPublicKey: signer.publicKey,
       },
       clusterMetrics,

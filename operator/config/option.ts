@@ -10,6 +10,8 @@ export interface ListenAddress {
 export interface ValueOfKind {
   readonly switch: boolean;
   readonly text: string;
+  /** A DNS name, without a final dot. */
+  readonly domain: string;
   readonly list: readonly string[];
   readonly count: number;
   /** Milliseconds. */
@@ -52,6 +54,8 @@ export function parseOption(option: Option, text: string): Parsed {
       return { problem: "must be true or false" };
     case "text":
       return { value: text };
+    case "domain":
+      return parseDomain(text);
     case "list":
       return parseList(text);
     case "count":
@@ -61,6 +65,12 @@ export function parseOption(option: Option, text: string): Parsed {
     case "address":
       return parseAddress(text);
   }
+}
+
+function parseDomain(text: string): Parsed {
+  const value = text.replace(/\.$/, "");
+  const isName = value.split(".").every((label) => /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(label));
+  return isName ? { value } : { problem: "must be a DNS name in lower case, such as cluster.local" };
 }
 
 function parseList(text: string): Parsed {

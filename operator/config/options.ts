@@ -50,6 +50,12 @@ export const OPTIONS = [
     help: "Leave the user and group ids of pods to admission, as OpenShift requires.",
   },
   {
+    name: "cluster-domain",
+    kind: "domain",
+    default: "cluster.local",
+    help: "DNS domain of the Kubernetes cluster, which the members' certificates name.",
+  },
+  {
     name: "concurrency",
     kind: "count",
     default: "4",

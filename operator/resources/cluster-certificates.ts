@@ -52,6 +52,7 @@ export function clusterCertificates(
   cluster: EtcdCluster,
   outsideHosts: readonly string[] = [],
   { hasShared, ordinals }: MemberSecrets = { hasShared: true, ordinals: [] },
+  domain = CLUSTER_DOMAIN,
 ): readonly WantedCertificate[] {
   const { name, namespace } = cluster.metadata;
   const wanted = (
@@ -68,7 +69,7 @@ export function clusterCertificates(
   });
   // All have one common name: it is the role that opens peer ports, and members that run know no other. The hosts say who it is.
   const member = (secret: string, pod: string): WantedCertificate =>
-    wanted("Members", membersName(name), { secret, hosts: [...memberHosts(cluster, pod), ...outsideHosts] });
+    wanted("Members", membersName(name), { secret, hosts: [...memberHosts(cluster, pod, domain), ...outsideHosts] });
   const all = [
     wanted("Authority", `Kvorum ${namespace}/${name}`),
     ...(hasShared ? [member(certificateSecretName(name, "Members"), "*")] : []),
@@ -99,16 +100,16 @@ function asBrought(cluster: EtcdCluster, wanted: WantedCertificate): readonly Wa
 }
 
 /** Under these a client may reach a member: the Service, its own name, a port that is forwarded, and what the spec names. */
-function memberHosts({ metadata, spec }: EtcdCluster, pod: string): readonly string[] {
+function memberHosts({ metadata, spec }: EtcdCluster, pod: string, domain: string): readonly string[] {
   const service = `${clientServiceName(metadata.name)}.${metadata.namespace}`;
   const own = `${pod}.${peerHostSuffix(metadata)}`;
   return [
     clientServiceName(metadata.name),
     service,
     `${service}.svc`,
-    `${service}.svc.${CLUSTER_DOMAIN}`,
+    `${service}.svc.${domain}`,
     own,
-    `${own}.${CLUSTER_DOMAIN}`,
+    `${own}.${domain}`,
     "localhost",
     "127.0.0.1",
     "::1",

@@ -8,6 +8,8 @@ export interface Platform {
   readonly podNamespace: string | undefined;
   /** Whether admission gives pods their user and group ids, as on OpenShift. */
   readonly assignsUserIds?: boolean;
+  /** The DNS domain of the Kubernetes cluster; cluster.local if undefined. */
+  readonly clusterDomain?: string;
   /** The public half of the key that signs permits: 32 bytes in base64. */
   readonly permitPublicKey: string;
 }

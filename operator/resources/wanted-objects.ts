@@ -97,11 +97,15 @@ function policyPart(
  * Before the members: their pods wait for the Secret. Those that nobody uses any more stay: applications may have them mounted.
  * Those that no pod reads yet come last, for a quota may not have room for all.
  */
-function certificateParts(cluster: EtcdCluster, { tls }: ClusterState): readonly WantedPart[] {
+function certificateParts(
+  cluster: EtcdCluster,
+  { clusterDomain }: Platform,
+  { tls }: ClusterState,
+): readonly WantedPart[] {
   if (!tls) return [];
   const canBeMade = tls.hasAuthority || cluster.spec.tls?.secrets !== undefined;
   const isAhead = ({ ordinal }: WantedCertificate): boolean => ordinal !== undefined && !tls.mounted.includes(ordinal);
-  return clusterCertificates(cluster, tls.outsideHosts, tls.members)
+  return clusterCertificates(cluster, tls.outsideHosts, tls.members, clusterDomain)
     .filter(({ purpose }) => purpose === "Authority" || (canBeMade && (purpose !== "Connection" || tls.isServed)))
     .toSorted((a, b) => Number(isAhead(a)) - Number(isAhead(b)))
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
@@ -118,7 +122,7 @@ export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: C
     { kind: "ServiceAccount", name: account.metadata.name, object: account },
     ...services.map((object) => ({ kind: "Service", name: object.metadata.name, object }) as const),
     ...policyPart(cluster, platform, state),
-    ...certificateParts(cluster, state),
+    ...certificateParts(cluster, platform, state),
     { kind: "ConfigMap", name: connection.metadata.name, object: connection },
     { kind: "PodDisruptionBudget", name: state.names.budget, object: budget },
     ...(set ? [{ kind: "StatefulSet", name: set.metadata.name, object: set } as const] : []),

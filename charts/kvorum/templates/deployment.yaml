@@ -55,6 +55,10 @@ spec:
             - --leader-elect={{ .Values.leaderElection }}
             - --concurrency={{ .Values.concurrency }}
             - --log-level={{ .Values.logLevel }}
+            {{- /* Left out for the default, because a pinned older image would refuse the flag. */}}
+            {{- if ne (default "cluster.local" .Values.clusterDomain) "cluster.local" }}
+            - --cluster-domain={{ .Values.clusterDomain }}
+            {{- end }}
             {{- if $openShift }}
             - --assigned-user-ids=true
             {{- end }}

@@ -76,6 +76,16 @@ test("each member has a key of its own, and a certificate for itself and the Ser
   for (const host of ["x-client", "x-client.ns.svc", "localhost"]) expect(fitting(host)).toEqual([0, 1, 2]);
 });
 
+test("the certificates name the configured cluster domain, and no pod restarts for it", async () => {
+  const { everPods } = simulation.nature;
+  simulation.platform = { ...PLATFORM, clusterDomain: "corp.example" };
+  await simulation.upgrade(PLATFORM.image);
+  await simulation.lives();
+  expect(fitting("x-1.x-peers.ns.svc.corp.example")).toEqual([1]);
+  expect(fitting("x-client.ns.svc.corp.example")).toEqual([0, 1, 2]);
+  expect(simulation.nature.everPods).toBe(everPods);
+});
+
 test("a certificate comes before its pod and goes after it, no other pod restarts, and whoever comes next has another key", async () => {
   const { everPods } = simulation.nature;
   await simulation.lives({ replicas: 5 });

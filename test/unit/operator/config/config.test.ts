@@ -16,6 +16,7 @@ describe("settings", () => {
       leaderElect: true,
       leaderElectionNamespace: "",
       assignedUserIds: false,
+      clusterDomain: "cluster.local",
       concurrency: 4,
       resyncPeriod: 600_000,
       shutdownGrace: 20_000,
@@ -48,6 +49,7 @@ describe("settings", () => {
 
 test.each<[flag: string, text: string, value: unknown]>([
   ["watch-namespaces", "a, b,a", ["a", "b"]],
+  ["cluster-domain", "corp.example.", "corp.example"],
   ["leader-elect", "false", false],
   ["resync-period", "1m30s", 90_000],
   ["metrics-addr", "127.0.0.1:9", { host: "127.0.0.1", port: 9 }],
@@ -62,6 +64,7 @@ test.each<[flag: string, text: string, value: unknown]>([
 
 test.each<[flag: string, text: string, problem: string]>([
   ["watch-namespaces", "a,,b", 'must be names with commas between, such as team-a,team-b, not "a,,b"'],
+  ["cluster-domain", "a..b", 'must be a DNS name in lower case, such as cluster.local, not "a..b"'],
   ["leader-elect", "yes", 'must be true or false, not "yes"'],
   ["concurrency", "0", 'must be a whole number from 1 to 100, not "0"'],
   ["concurrency", "1.5", 'must be a whole number from 1 to 100, not "1.5"'],
