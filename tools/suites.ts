@@ -19,6 +19,7 @@ export const SUITES = {
   heartbeats: "test/integration/heartbeats.ts",
   "kubernetes-smoke": "tools/kubernetes/smoke.ts",
   "list-times": "test/integration/list-times.ts",
+  "login-time": "test/integration/login-time.ts",
   membership: "test/integration/membership.ts",
   mixin: "test/integration/mixin.ts",
   "operator-idle": "test/integration/operator-idle.ts",
