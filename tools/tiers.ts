@@ -85,7 +85,7 @@ const verify: readonly Step[] = [
   { name: "cost", command: suite("cost") },
   { name: "control-plane", command: suite("control-plane") },
   { name: "login-time", command: suite("login-time") },
-  { name: "promises", command: withEnv("KVORUM_PROMISES=all", testFiles("test/integration/promises/")) },
+  { name: "promises", command: testFiles("test/integration/promises/", "test/package/releases") },
   { name: "list-times", command: suite("list-times") },
   { name: "backup", command: suite("backup") },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },

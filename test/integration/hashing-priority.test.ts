@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { WorkerPasswordHasher } from "../../server/host/password-hasher.ts";
 
 // With a lower priority a login takes seconds on a busy host. test/integration/login-time.ts measures that beside etcd.
-test.runIf(process.platform === "linux")("passwords are hashed at the priority of the process", async () => {
+test("passwords are hashed at the priority of the process", async () => {
   const hasher = new WorkerPasswordHasher(4);
   await hasher.hash("secret");
   const priorities = readdirSync("/proc/self/task").map((thread) => getPriority(Number(thread)));

@@ -9,7 +9,7 @@ export interface Release {
   readonly opensCurrentData: boolean;
 }
 
-/** Oldest first. To add one, list it here and run the full form with `--update`, which records its interfaces. */
+/** Oldest first. After adding one, record its interfaces: `npm run suite -- files test/package/releases --update`. */
 export const RELEASES: readonly Release[] = [
   // `npm ci` refuses this commit's lock file.
   { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },

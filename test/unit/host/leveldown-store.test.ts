@@ -8,11 +8,7 @@ import { must } from "../../../server/base/assert.ts";
 import { compareBytes } from "../../../server/base/bytes.ts";
 import { settle } from "../../../server/host/leveldown-database.ts";
 import { openLeveldownStore } from "../../../server/host/leveldown-store.ts";
-import { openFilesIn } from "../../support/open-files.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-
-// Files are held only on a disk with room to spare, which the one that runs this need not be.
-vi.mock("../../../server/host/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const all: StoreRange = { from: new Uint8Array(), to: undefined };
@@ -198,11 +194,9 @@ describe("a database that was damaged", () => {
   });
 });
 
-async function openWithRows(
-  onUnreadable: (error: unknown) => void,
-  { folder = join(tempFolder(), "db"), release = () => Promise.resolve() } = {},
-): Promise<Store> {
-  const spare = { secure: () => Promise.resolve(true), release, hold: () => {} };
+async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
+  const folder = join(tempFolder(), "db");
+  const spare = { secure: () => Promise.resolve(true), release: () => Promise.resolve(), hold: () => {} };
   const store = await openLeveldownStore(folder, { spare: spare as never, onUnreadable });
   await store.write([put("a", "1"), put("b", "2")], { sync: true });
   return store;
@@ -237,26 +231,6 @@ describe("a store that is opened again after a full disk", () => {
     expect(await Promise.all(reads)).toEqual(Array.from({ length: 10 }, () => [text("1")]));
     expect(unreadable).not.toHaveBeenCalled();
     await store.close();
-  });
-
-  test("holds none of its files meanwhile, whose room the opening needs, and holds them again after it", async () => {
-    const folder = join(tempFolder(), "db");
-    const openMeanwhile: (readonly string[])[] = [];
-    const release = (): Promise<void> => {
-      openMeanwhile.push(openFilesIn(folder));
-      return Promise.resolve();
-    };
-    const store = await openWithRows(() => {}, { folder, release });
-    // LevelDB maps its tables and closes them: one that is open is held.
-    const heldTables = () => openFilesIn(folder).filter((name) => name.endsWith(".ldb"));
-    await store.compact(all);
-    expect(heldTables()).not.toEqual([]);
-    fillDisk();
-    await store.write([put("c", "3")], { sync: true });
-    expect(openMeanwhile).toEqual([[]]);
-    await expect.poll(heldTables).not.toEqual([]);
-    await store.close();
-    expect(openFilesIn(folder)).toEqual([]);
   });
 });
 

@@ -1,20 +1,20 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { hexId } from "../../../server/base/ids.ts";
-import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { ClusterMember } from "../../support/cluster.ts";
-import { HandOperator } from "../../support/hand-operator.ts";
-import { tempFolder } from "../../support/temp-folder.ts";
-import { builtRelease } from "./built-release.ts";
-import { interfacesOf, listFile } from "./interfaces.ts";
-import { CLUSTER_UID, foundedPod, killAtEnd, podCluster, runningMember } from "./members.ts";
-import { RELEASES } from "./releases.ts";
-import { contentsOf, writeSample } from "./sample-data.ts";
+import { hexId } from "../../server/base/ids.ts";
+import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "../../tools/repository-root.ts";
+import type { ClusterMember } from "../support/cluster.ts";
+import { HandOperator } from "../support/hand-operator.ts";
+import { tempFolder } from "../support/temp-folder.ts";
+import { builtRelease } from "../integration/promises/built-release.ts";
+import { interfacesOf, listFile } from "../integration/promises/interfaces.ts";
+import { CLUSTER_UID, foundedPod, killAtEnd, podCluster, runningMember } from "../integration/promises/members.ts";
+import { RELEASES } from "../integration/promises/releases.ts";
+import { contentsOf, writeSample } from "../integration/promises/sample-data.ts";
 
-/** The full form, with KVORUM_PROMISES=all: builds every release, and runs it on the same data as the current build. */
-const IS_WANTED = process.env["KVORUM_PROMISES"] === "all";
+/** `npm run verify -- promises`: builds every release, and runs it on the same data as the current build. */
+
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 /** Few enough entries that the log is compacted while the sample is written. */
 const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
@@ -84,7 +84,7 @@ function dataOpens(writer: () => string, reader: () => string, isReversible: boo
   });
 }
 
-describe.runIf(IS_WANTED).each(RELEASES)("release $name", (release) => {
+describe.each(RELEASES)("release $name", (release) => {
   const [released, current] = [(): string => builtRelease(release), (): string => repositoryRoot];
   beforeAll(() => void released(), BUILD_TIMEOUT_MS);
 
@@ -101,7 +101,6 @@ describe.runIf(IS_WANTED).each(RELEASES)("release $name", (release) => {
   });
 
   describe("writes data that the current build opens:", () => dataOpens(released, current, release.opensCurrentData));
-  describe.runIf(release.opensCurrentData)("opens data that the current build writes:", () =>
-    dataOpens(current, released, true),
-  );
+  if (release.opensCurrentData)
+    describe("opens data that the current build writes:", () => dataOpens(current, released, true));
 });

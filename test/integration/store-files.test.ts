@@ -1,0 +1,38 @@
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openFilesIn } from "../support/open-files.ts";
+import { tempFolder } from "../support/temp-folder.ts";
+
+// Files are held only on a disk with room to spare, which the one that runs this need not be.
+vi.mock("../../server/host/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
+
+const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
+  prototype: { _write(options: unknown, done: (error: Error) => void): void };
+};
+
+test("a store holds none of its files while it reopens after a full disk, and holds them again afterwards", async () => {
+  const folder = join(tempFolder(), "db");
+  const openMeanwhile: (readonly string[])[] = [];
+  const release = (): Promise<void> => {
+    openMeanwhile.push(openFilesIn(folder));
+    return Promise.resolve();
+  };
+  const spare = { secure: () => Promise.resolve(true), release, hold: () => {} };
+  const store = await openLeveldownStore(folder, { spare: spare as never, onUnreadable: () => {} });
+  const row = { key: Buffer.from("a"), value: Buffer.from("1") };
+  await store.write([row], { sync: true });
+  // LevelDB maps its tables and closes them: one that is open is held.
+  const heldTables = () => openFilesIn(folder).filter((name) => name.endsWith(".ldb"));
+  await store.compact({ from: new Uint8Array(), to: undefined });
+  expect(heldTables()).not.toEqual([]);
+  vi.spyOn(prototype, "_write").mockImplementationOnce((_options, done) => {
+    process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));
+  });
+  await store.write([row], { sync: true });
+  expect(openMeanwhile).toEqual([[]]);
+  await expect.poll(heldTables).not.toEqual([]);
+  await store.close();
+  expect(openFilesIn(folder)).toEqual([]);
+});
