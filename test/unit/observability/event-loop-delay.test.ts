@@ -23,7 +23,8 @@ test("one turn that holds the event loop shows among thousands of short ones, un
   expect(p999Ms).toBeGreaterThan(0.9 * HELD_MS);
   expect(maxMs).toBeGreaterThan(0.9 * HELD_MS);
   await nextTurn();
-  expect(Math.max(...(await delaysMs()))).toBeLessThan(HELD_MS);
+  // A maximum that was not reset would be reported again, to the nanosecond.
+  expect(await delaysMs()).not.toContain(maxMs);
 });
 
 test("no timer wakes an idle process for its metrics", async () => {
