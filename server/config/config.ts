@@ -4,15 +4,9 @@ import type { AutoCompaction } from "./auto-compaction.ts";
 import type { Discovery } from "./discovery.ts";
 import type { FeatureGates } from "./feature-gates.ts";
 import type { InitialMember } from "./initial-cluster.ts";
-import type { LogFormat, LogRotation } from "./log-settings.ts";
+import type { LogFormat, LogLevel, LogRotation } from "./log-settings.ts";
 import type { ServerUrl } from "./server-url.ts";
 import type { TlsVersion } from "./tls-version.ts";
-
-/** The levels of a log line, least first. */
-export const LOG_LEVELS = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"] as const;
-
-/** The level of a log line. */
-export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** TLS on one side of the server: towards the clients, or towards the other members. */
 export interface TlsConfig {

@@ -1,7 +1,12 @@
-import { LOG_LEVELS, type LogLevel } from "./config.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 import type { Settings } from "./settings.ts";
+
+/** The levels of a log line, least first. */
+const LOG_LEVELS = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"] as const;
+
+/** The level of a log line. */
+export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** `json`: one object a line; `console`: tabs between time, level, caller, message and the fields as JSON. */
 export type LogFormat = "json" | "console";
