@@ -41,9 +41,9 @@ export abstract class WireAnswer {
     return atOnce(this.#write(atOnce(this.measure())));
   }
 
-  /** Makes the message with pauses, once there is room for it. */
-  *encode(): Fetching<void> {
-    this.#wire = this.inPlace();
+  /** Makes the message with pauses, once there is room for it. With `isInPlace` a large range needs no room for a copy. */
+  *encode(isInPlace = false): Fetching<void> {
+    this.#wire = isInPlace ? this.inPlace() : undefined;
     if (this.#wire) return;
     const length = yield* this.measure();
     if (length >= LEAST_CLAIM_BYTES) yield length;

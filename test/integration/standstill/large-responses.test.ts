@@ -40,4 +40,9 @@ test("a member with 256 MiB lists the keys of 100 MB, serves 50 MB, and explains
     /larger than max \(10\d{7} vs\. 67108864\).*in pages.*more memory/,
   );
   await member.logged("refused a response that is too large");
+
+  // As JSON, 25 MB would take far more memory than the 50 MB above.
+  const body = JSON.stringify({ key: keyOf(0).toString("base64"), range_end: keyOf(KEYS / 4).toString("base64") });
+  const response = await fetch(`${member.clientUrl}/v3/kv/range`, { method: "POST", body });
+  expect((await response.text()).slice(0, 200)).toContain("larger than max");
 });
