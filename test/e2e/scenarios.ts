@@ -37,6 +37,7 @@ import { restoreInPlace } from "./scenarios/restore-in-place.ts";
 import { rollOut } from "./scenarios/roll-out.ts";
 import { scaleUnderLoad } from "./scenarios/scale-under-load.ts";
 import { shrinkBehindService } from "./scenarios/shrink-behind-service.ts";
+import { sharedNamespace } from "./scenarios/shared-namespace.ts";
 import { sizesTwoZeroEight } from "./scenarios/sizes-two-zero-eight.ts";
 import { targetChangedMidway } from "./scenarios/target-changed-midway.ts";
 import { loseTheQuorum } from "./scenarios/lose-the-quorum.ts";
@@ -90,6 +91,7 @@ export const ALL: readonly Scenario[] = [
   applications,
   ownNamespaces,
   backUpAndRestore,
+  sharedNamespace,
   killedDuringBackup,
   apiServerDown,
   restoreInPlace,

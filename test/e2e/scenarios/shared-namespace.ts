@@ -1,0 +1,99 @@
+import { waitUntil } from "../../support/wait-until.ts";
+import { completed, verified } from "../harness/backup-ends.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import type { TestCase } from "../harness/test-case.ts";
+
+const LIMIT = { timeoutMs: 120_000, everyMs: 500 };
+const POLICY = "e2e-sidecar";
+const resources = { requests: { cpu: "10m", memory: "64Mi" }, limits: { cpu: "1", memory: "512Mi" } };
+const nodeSelectorTerms = [{ matchExpressions: [{ key: "kubernetes.io/hostname", operator: "Exists" }] }] as const;
+const SPEC = {
+  replicas: 1,
+  resources,
+  storage: { size: "1Gi" },
+  image: { pullPolicy: "Never" },
+  podMetadata: { labels: { mesh: "on" } },
+  scheduling: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } },
+} as const;
+
+/** Adds a container that never exits, as a service mesh does. Its name sorts before those of the operator's containers. */
+const SIDECAR = `[JSONPatch{op: "add", path: "/spec/containers/0", value: Object.spec.containers{
+  name: "a-proxy",
+  image: object.spec.containers[0].image,
+  imagePullPolicy: "Never",
+  command: ["node", "--eval", "process.on('SIGTERM', () => process.exit()); setInterval(() => {}, 1000)"],
+  resources: Object.spec.containers.resources{requests: {"cpu": "10m"}, limits: {"cpu": "1", "memory": "128Mi"}},
+  securityContext: Object.spec.containers.securityContext{
+    allowPrivilegeEscalation: false,
+    capabilities: Object.spec.containers.securityContext.capabilities{drop: ["ALL"]}
+  }
+}}]`;
+
+/** Needs MutatingAdmissionPolicy, which Kubernetes has from 1.36 on. */
+export const sharedNamespace: Scenario = {
+  id: "shared-namespace",
+  title: "backup and restore under a quota that requires limits, with a sidecar in every pod",
+  needsS3: true,
+  run: async (test) => {
+    const hard = { "limits.cpu": "20", "limits.memory": "20Gi" };
+    await test.apply({ apiVersion: "v1", kind: "ResourceQuota", metadata: { name: "limits" }, spec: { hard } });
+    await injectSidecars(test);
+    try {
+      await backUpAndRestore(test);
+    } finally {
+      await test.kubectl("delete", `mutatingadmissionpolicybinding/${POLICY}`, `mutatingadmissionpolicy/${POLICY}`);
+    }
+  },
+};
+
+async function backUpAndRestore(test: TestCase): Promise<void> {
+  const cluster = await test.createCluster("x", SPEC);
+  await cluster.settled(1);
+  await test.applyKvorum("EtcdBackup", "first", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
+  const isRefused = async (): Promise<true | undefined> =>
+    (await test.objects.backups())[0]?.status?.message?.includes("Set spec.jobs.resources") === true || undefined;
+  await waitUntil("the quota's refusal names the field", isRefused, LIMIT);
+
+  const patch = JSON.stringify({ spec: { jobs: { resources } } });
+  await test.kubectl("patch", "etcdbackupstore", "s3", "--type=merge", `--patch=${patch}`);
+  await test.kubectl("delete", "job", "first-upload", "--wait=false");
+  const { revision } = await verified(test, "first");
+  const hasNoJob = async (): Promise<true | undefined> =>
+    (await test.kubectl("get", "jobs", "--output=name")) === "" || undefined;
+  await waitUntil("the Job that its sidecar keeps running is deleted", hasNoJob, LIMIT);
+  await test.judge(cluster);
+
+  const source = { latest: { storeRef: { name: "s3" }, clusterName: "x" } };
+  await test.applyKvorum("EtcdRestore", "again", { source, clusterName: "y", template: await test.inForm("y", SPEC) });
+  const { restoredRevision } = await completed(test, "again");
+  test.check(restoredRevision === revision, `the backup is found and restored at revision ${String(revision)}`);
+  const first = await test.kubectl(
+    "get",
+    "pods",
+    "--selector=mesh=on",
+    "-o=jsonpath={.items[*].spec.containers[0].name}",
+  );
+  test.check(
+    first === "a-proxy a-proxy a-proxy",
+    `both members and the Job that found the backup have the sidecar: ${first}`,
+  );
+}
+
+async function injectSidecars(test: TestCase): Promise<void> {
+  const head = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name: POLICY } };
+  const matchConstraints = {
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": test.namespace } },
+    objectSelector: { matchLabels: SPEC.podMetadata.labels },
+    resourceRules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"] }],
+  };
+  const mutations = [{ patchType: "JSONPatch", jsonPatch: { expression: SIDECAR } }];
+  const spec = { matchConstraints, mutations, reinvocationPolicy: "Never", failurePolicy: "Fail" };
+  await test.apply({ ...head, kind: "MutatingAdmissionPolicy", spec });
+  await test.apply({ ...head, kind: "MutatingAdmissionPolicyBinding", spec: { policyName: POLICY } });
+  const pod = ["run", "probe", "--image=none", "--labels=mesh=on", "--dry-run=server"];
+  // The namespace's security profile refuses this pod, and names every container that it has.
+  await waitUntil(
+    "the policy is in effect",
+    async () => (await test.refusal(...pod))?.includes("a-proxy") || undefined,
+  );
+}
