@@ -73,7 +73,7 @@ while [ -h "$self" ]; do
   case $link in /*) self=$link ;; *) self=\${self%/*}/$link ;; esac
 done
 case $self in */*) here=\${self%/*} ;; *) here=. ;; esac
-dist=$(cd "$here/.." && pwd) || exit 1
+dist=$(CDPATH= cd -- "$here/.." && pwd) || exit 1
 root=\${dist%/*}
 if [ ! -f "$root/package.json" ]; then
   echo "$0: $dist works only inside its package. To run Kvorum elsewhere, install the file that \\"npm pack\\" makes." >&2

@@ -33,6 +33,8 @@ const CHANNEL_OPTIONS = {
 /** Node takes no address as the name that a client asks a TLS server for (RFC 6066); this one stands for "none". */
 const NO_SERVER_NAME = "address.invalid";
 
+const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
+
 /** The members that a client may talk to, and the one that it talks to now. */
 export class Endpoints {
   readonly #channels: readonly Channel[];
@@ -48,10 +50,12 @@ export class Endpoints {
     this.#channels = endpoints.map((endpoint) => {
       const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
       const target = targetOf(endpoint);
-      if (!isSecure) return new Channel(target, credentials.createInsecure(), common);
+      // grpc-js would send even these to $https_proxy. Go's clients never do.
+      const routed = LOOPBACK.test(hostOf(target)) ? { ...common, "grpc.enable_http_proxy": 0 } : common;
+      if (!isSecure) return new Channel(target, credentials.createInsecure(), routed);
       const name = tls?.serverName ?? hostOf(target);
       const askedFor = isIP(name) === 0 ? name : NO_SERVER_NAME;
-      const options = { ...common, "grpc.ssl_target_name_override": askedFor };
+      const options = { ...routed, "grpc.ssl_target_name_override": askedFor };
       return new Channel(target, channelCredentials(tls ?? {}, name), options);
     });
   }

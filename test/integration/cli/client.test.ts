@@ -50,6 +50,17 @@ test("put, get and del print what etcdctl prints", async () => {
   expect(kvorum(["get", "--prefix", ""], { env })).toBe("ü\n--dash\n");
 });
 
+test("a loopback endpoint is not sent to the user's HTTP proxy", async () => {
+  const [url, [closed]] = [await member(), await freePorts(1)];
+  const env = { ETCDCTL_ENDPOINTS: url, https_proxy: `http://127.0.0.1:${String(closed)}`, no_proxy: "" };
+  expect(kvorum(["put", "k", "v"], { env })).toBe("OK\n");
+});
+
+test("a launcher that is called by a relative path works with CDPATH set", () => {
+  const options = { cwd: repositoryRoot, env: { ...process.env, CDPATH: "." }, encoding: "utf8" } as const;
+  expect(spawnSync("dist/bin/kvorum", ["--version"], options).stdout).toMatch(/^kvorum \d/);
+});
+
 test("watch prints each event under a prefix", async () => {
   const env = { ETCDCTL_ENDPOINTS: await member() };
   const watch = spawn(KVORUM, ["watch", "--prefix", "w/"], { env: { ...process.env, ...env } });
