@@ -30,7 +30,7 @@ export async function removeCluster({ log = console.log }: DownOptions = {}): Pr
   restoreKernelSettings();
   unmountLeftovers();
   rmSync(stateFolder, { recursive: true, force: true });
-  for (const folder of ["/var/log/containers", "/var/lib/cni"]) removeIfEmpty(folder);
+  for (const folder of ["/var/log/containers", "/var/log/pods", "/var/lib/cni"]) removeIfEmpty(folder);
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
   log(`${ran ? "the cluster is gone" : "removed what was left of a cluster"} (${seconds} s)`);
 }

@@ -15,7 +15,7 @@ const START_LIMIT_MS = 60_000;
 const pidFile = join(stateFolder, "machine.pid");
 
 /** What the machine has for itself of the folders in which programs leave things. */
-const OWN_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers"] as const;
+const OWN_FOLDERS = ["/run", "/var/lib/cni", "/var/log/containers", "/var/log/pods"] as const;
 
 const SETUP = `set -e
 mount --make-rshared /
