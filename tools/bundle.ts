@@ -104,7 +104,7 @@ export async function bundleTools(folder: string): Promise<void> {
       join(repositoryRoot, "tools", file),
     ),
     platform: "node",
-    external: /^@kubernetes\//,
+    external: /^(@kubernetes\/|yaml$)/,
     logLevel: "warn",
   });
   await built.write({ dir: join(folder, "lib/tools"), format: "esm" });

@@ -1,3 +1,4 @@
+import { delimiter, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { causes } from "./causes.ts";
 import { DemoError } from "./demo/demo-error.ts";
@@ -39,6 +40,9 @@ try {
   // These variables are meant for the user's own servers. The demo's commands must not see them.
   for (const name of Object.keys(process.env))
     if (/^(HELM_KUBE|KUBERNETES_MASTER$|ETCDCTL_)/.test(name)) delete process.env[name];
+  // The commands run in the package's folder.
+  const kubeconfigs = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
+  if (kubeconfigs.length > 0) process.env["KUBECONFIG"] = kubeconfigs.map((path) => resolve(path)).join(delimiter);
   if (options.help) console.log(HELP);
   else if (options.down) await tearDown(options);
   else await runDemo(options);

@@ -26,7 +26,8 @@ test("the tarball installs outside the checkout, and its commands run on the pin
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
 
   // A Kubernetes that cannot be given an image is refused after the image's files are gathered.
-  const fakes = "mkdir fakes; touch fakes/kubectl fakes/helm; PATH=$PWD/fakes:$PATH XDG_CACHE_HOME=$PWD/cache";
+  const fakes =
+    "mkdir fakes; ln -s /bin/true fakes/kubectl; ln -s /bin/true fakes/helm; PATH=$PWD/fakes:$PATH XDG_CACHE_HOME=$PWD/cache";
   await expect(output(`${fakes} node_modules/.bin/kvorum demo --context far`)).rejects.toThrow(
     "docker build --tag REF",
   );

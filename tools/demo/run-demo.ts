@@ -1,6 +1,7 @@
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
 import { example } from "./manifests.ts";
+import { demoNamespace, requireOwnNamespaces } from "./namespaces.ts";
 import { PortForward } from "./port-forward.ts";
 import { KVORUM, quoted, say, type } from "./shell.ts";
 import { prepareTarget, programsOf, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
@@ -16,6 +17,8 @@ export interface DemoOptions extends TargetOptions {
 
 /** The whole demo; what it makes stays until `tearDown`. */
 export async function runDemo(options: DemoOptions): Promise<void> {
+  if (options.context !== undefined)
+    await requireOwnNamespaces(programsOf(options.context).kubectl, namespacesOf(options));
   const target = await prepareTarget(options);
   const demo = new Demo(target, options.namespace);
   await demo.install();
@@ -40,6 +43,7 @@ export async function tearDown(options: DemoOptions): Promise<void> {
     return;
   }
   const { kubectl, helm } = programsOf(options.context);
+  await requireOwnNamespaces(kubectl, namespacesOf(options));
   const ask = async (...args: readonly string[]) =>
     (await type(kubectl, [...args, "--output=name"], { isQuiet: true })).trim();
   if ((await ask("get", "crd", ...CRDS, "--ignore-not-found")) !== "") {
@@ -51,6 +55,10 @@ export async function tearDown(options: DemoOptions): Promise<void> {
   await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
   await type(kubectl, ["delete", "namespace", options.namespace, "--ignore-not-found", WAIT]);
   await type(kubectl, ["delete", "crd", ...CRDS, "--ignore-not-found", WAIT]);
+}
+
+function namespacesOf({ namespace }: DemoOptions): readonly string[] {
+  return [OPERATOR_NAMESPACE, namespace];
 }
 
 const CRDS = [
@@ -73,8 +81,8 @@ class Demo {
 
   async install(): Promise<void> {
     say("the operator, by its chart");
-    const namespace = `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: ${this.#namespace}\n  labels:\n    pod-security.kubernetes.io/enforce: restricted\n`;
-    await type(this.#target.kubectl, ["apply", "-f", "-"], { input: namespace });
+    const input = [OPERATOR_NAMESPACE, this.#namespace].map(demoNamespace).join("---\n");
+    await type(this.#target.kubectl, ["apply", "-f", "-"], { input });
     const { image, imageId, pullPolicy } = this.#target;
     const colon = image.lastIndexOf(":");
     await type(this.#target.helm, [
@@ -83,7 +91,6 @@ class Demo {
       RELEASE,
       "charts/kvorum",
       `--namespace=${OPERATOR_NAMESPACE}`,
-      "--create-namespace",
       `--set=watchNamespaces[0]=${this.#namespace}`,
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=${pullPolicy}`,
       ...(imageId === undefined ? [] : [`--set-string=podAnnotations.image-built=${imageId}`]),

@@ -47,3 +47,17 @@ test("in a Kubernetes of one's own the demo's end takes neither operator nor def
   expect(stdout.match(/(?<=^\$ ).*/gm)).toEqual(["kubectl delete kvorum --all --namespace=kvorum-demo --timeout=5m"]);
   expect(stderr).toContain("other namespaces have\netcdcluster.kvorum.io/production");
 });
+
+test.each([
+  ["kvorum-system", []],
+  ["team", ["--namespace=team"]],
+  ["team", ["--namespace=team", "--down"]],
+])("the demo leaves the user's own namespace %s alone (%j)", (name, args) => {
+  const kubectl = `[ "$KUBECONFIG" = "${process.cwd()}/config" ] && echo namespace/${name}`;
+  const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--context=mine", "--image=any:1", ...args], {
+    env: { PATH: standInPrograms({ kubectl, helm: "" }), KUBECONFIG: "./config" },
+    encoding: "utf8",
+  });
+  expect(stdout).toBe("");
+  expect(stderr).toContain(`the namespace ${name} exists, and the demo did not create it`);
+});
