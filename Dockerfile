@@ -1,5 +1,5 @@
 # One image for everything Kvorum runs: Node.js, Kvorum and its packages, without a shell, npm or a package manager.
-# BASE needs the pinned Node.js (tools/node/package.json) as `node` and its `npm` on the PATH; `npm run pin-base` adds its digest, which a tagged release insists on.
+# BASE needs the pinned Node.js (tools/node/package.json) as `node` and its `npm` on the PATH; `npm run suite -- pin-base` adds its digest, which a tagged release insists on.
 ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
 # Where the image's Node.js comes from, if BASE is not to be had for its architecture.
 ARG RUNTIME_BASE=${BASE}

@@ -54,7 +54,7 @@ const SERVER: Program = {
   output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
 
-/** The executable, and the two parts of it that `npm run operator-idle` starts with an API server of its own. */
+/** The executable, and the two parts of it that `npm run suite -- operator-idle` starts with an API server of its own. */
 const OPERATOR: Program = {
   entries: {
     "kvorum-operator": "operator/cli/main",

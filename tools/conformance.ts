@@ -21,7 +21,7 @@ import { suiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run conformance`: etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. The cases that have to pass are
+ * `npm run suite -- conformance`: etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. The cases that have to pass are
  * listed in test/conformance/etcd-SUITE.txt; one that fails or is missing from the run fails it. What only etcd's own
  * binary can pass is left out by test/conformance/etcd-SUITE-skip.txt, each with its reason. A case that the suite skips
  * by itself fails the run too, unless test/conformance/etcd-SUITE-self-skip.txt has its reason.
@@ -41,7 +41,7 @@ const { values: options } = parseArgs({
 const chosen = SUITES.find((name) => name === options.suite);
 
 if (options.help) {
-  console.log(`npm run conformance [-- --suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
+  console.log(`npm run suite -- conformance [--suite common|e2e|common-3.7|e2e-3.7] [--run REGEX] [--bin FOLDER] [--record]
 
 Runs one of etcd's suites against FOLDER/etcd (default dist/bin) and compares with test/conformance/etcd-SUITE.txt.
 --run     only the tests that match; the list is not compared then

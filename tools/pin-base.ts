@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { baseOf, pinnedBase } from "./release/pinned-base.ts";
 import { repositoryRoot } from "./repository-root.ts";
 
-/** `npm run pin-base`: writes the base image's current digest into the Dockerfile. Needs skopeo and the registry. */
+/** `npm run suite -- pin-base`: writes the base image's current digest into the Dockerfile. Needs skopeo and the registry. */
 const file = process.argv[2] ?? join(repositoryRoot, "Dockerfile");
 const pinned = pinnedBase(readFileSync(file, "utf8"), (image) =>
   execFileSync("skopeo", ["inspect", "--raw", `docker://${image}`]),

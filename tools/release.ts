@@ -42,7 +42,9 @@ async function makeRelease({ base, out, ...request }: Options): Promise<void> {
   const release = releaseOf(request, statedVersions());
   const isTagged = request.tag !== undefined;
   if (isTagged && base !== LOCAL_BASE && !isPinned(base))
-    throw new Error(`a tagged release needs its base by digest, not ${base}: run "npm run pin-base", and commit`);
+    throw new Error(
+      `a tagged release needs its base by digest, not ${base}: run "npm run suite -- pin-base", and commit`,
+    );
   const notes = releaseNotes(release, read("CHANGELOG.md"), { isTagged });
   if (isTagged) requireAllCommitted();
   if (existsSync(out) && readdirSync(out).length > 0)

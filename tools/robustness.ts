@@ -9,7 +9,7 @@ import { repositoryRoot } from "./repository-root.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run robustness`: etcd's robustness suite against dist/bin/etcd. Clients write while members are killed, cut off
+ * `npm run suite -- robustness`: etcd's robustness suite against dist/bin/etcd. Clients write while members are killed, cut off
  * and slowed down; porcupine then checks linearizability, and a model checks every watch event.
  */
 const SCENARIOS = 8;
@@ -30,7 +30,7 @@ const { values: options } = parseArgs({
 });
 
 if (options.help) {
-  console.log(`npm run robustness [-- --rounds N] [--run REGEX]
+  console.log(`npm run suite -- robustness [--rounds N] [--run REGEX]
 
 Runs the ${String(SCENARIOS)} scenarios of etcd's robustness suite N times (default 3) against dist/bin/etcd.`);
 } else {

@@ -15,7 +15,7 @@ export interface Spdx {
   readonly relationships: readonly { readonly spdxElementId: string; readonly relatedSpdxElement: string }[];
 }
 
-/** `npm run sbom`: the npm packages of the image. npm's own `--omit=dev` also drops those that a development tool uses as well. */
+/** `npm run suite -- sbom`: the npm packages of the image. npm's own `--omit=dev` also drops those that a development tool uses as well. */
 export function sbom(): Spdx {
   const options = { cwd: repositoryRoot, encoding: "utf8", maxBuffer: SBOM_BYTES_MAX } as const;
   const flags = ["--package-lock-only", "--sbom-format=spdx", "--include=dev", "--include=optional"];

@@ -2,10 +2,10 @@ import { parseArgs } from "node:util";
 import { ClusterSimulation, type SimulationFigures } from "../test/simulation/cluster/cluster-simulation.ts";
 
 /**
- * `npm run sim`: whole clusters in one process on virtual time. Members crash at any call to the disk, lose what was
+ * `npm run suite -- sim`: whole clusters in one process on virtual time. Members crash at any call to the disk, lose what was
  * not synced, are cut off and replaced while clients write, read and watch; then checkers look at all of it.
  */
-const HELP = `npm run sim [-- options]
+const HELP = `npm run suite -- sim [options]
 
 Simulates clusters with crashes, power cuts, partitions and changes of membership. A seed decides everything: the same one
 gives the same course of events. Ends with 1 at the first seed that violates something.
@@ -44,7 +44,7 @@ async function run(): Promise<number> {
       all.push(await new ClusterSimulation({ seed, lengthMs, ...(trace && { trace }) }).run());
     } catch (error) {
       console.error(`seed ${String(seed)}:`, error);
-      console.error(`again: npm run sim -- --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
+      console.error(`again: npm run suite -- sim --seed ${String(seed)} --length ${String(lengthMs)} --trace`);
       return 1;
     }
   }

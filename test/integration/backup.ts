@@ -20,7 +20,7 @@ import { TcpProxy } from "../support/tcp-proxy.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 
-const HELP = `npm run backup -- [options]
+const HELP = `npm run suite -- backup [options]
 
 Backups of a cluster of three under writes, in a real S3 server, with the connection cut in the middle of parts; restored,
 and judged by real etcd and etcdutl. Then all that can be wrong with a store or a backup, each with its sentence and with

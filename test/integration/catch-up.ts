@@ -11,7 +11,7 @@ import { Verdicts } from "../support/verdicts.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { WriteLoad } from "../support/write-load.ts";
 
-const HELP = `npm run catch-up -- [options]
+const HELP = `npm run suite -- catch-up [options]
 
 A follower was away beyond the log's start and catches up by snapshot, while writes go on. The transfer is cut once in the
 middle. The leader's anonymous memory may grow by less than 64 MiB, its event loop may be late by at most 10 ms (p99.9) and

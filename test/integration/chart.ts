@@ -9,7 +9,7 @@ import { withFirstValues, withVersion } from "./chart/changed-charts.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./chart/helm.ts";
 
 /**
- * `npm run chart`: the Helm chart. `helm lint` has nothing to say; what `helm template` prints is taken by a real API
+ * `npm run suite -- chart`: the Helm chart. `helm lint` has nothing to say; what `helm template` prints is taken by a real API
  * server in a server-side dry run, for the default values and for each that changes what is printed; values that cannot
  * be meant are refused by name; every example is taken; the admission policies say what they should.
  * KVORUM_KUBERNETES chooses the version of the API server.

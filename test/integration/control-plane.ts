@@ -18,7 +18,7 @@ import {
 } from "./control-plane/judge-run.ts";
 import { prepareRun, type Run, type RunOptions } from "./control-plane/run.ts";
 
-const HELP = `npm run control-plane -- [options]
+const HELP = `npm run suite -- control-plane [options]
 
 A real Kubernetes control plane (API server, controller manager, scheduler) over three members that speak TLS and ask for
 certificates. Deployments are scaled round by round, simulated nodes run their pods, ConfigMaps and Secrets are written, the

@@ -8,7 +8,7 @@ import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 import { lonePut } from "./lone-put.ts";
 
-const HELP = `npm run crash -- [options]
+const HELP = `npm run suite -- crash [options]
 
 Three members under steady writes are killed with -9 and restarted: mostly one, sometimes two, sometimes all three at
 once. At the end no acknowledged write may be lost and HashKV must be equal everywhere. Then strace shows that the log is

@@ -16,7 +16,7 @@ import { cluster, restore, schedule, type Manifest } from "./crd-validation-mani
 import { checkBuiltObjects } from "./crd-validation-objects.ts";
 
 /**
- * `npm run crd-validation`: the definitions below `crds/` against a real API server. What is invalid is refused with the
+ * `npm run suite -- crd-validation`: the definitions below `crds/` against a real API server. What is invalid is refused with the
  * sentence that its row names and with no other complaint; what is valid is taken; every field explains itself; the scale
  * subresource works; and what the operator builds out of a cluster is taken too.
  */

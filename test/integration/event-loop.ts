@@ -11,7 +11,7 @@ import { serverBinary } from "../support/server-binary.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { WriteLoad } from "../support/write-load.ts";
 
-const HELP = `npm run event-loop -- [options]
+const HELP = `npm run suite -- event-loop [options]
 
 How late the event loop of a member is (p99.9 at most 10 ms, longest at most 50 ms) while, one after the other, its whole database
 is sent as a snapshot and as a stream of keys, its history is compacted, its hash is computed, it is defragmented, and ten clients read ranges of 5 MB;

@@ -9,7 +9,7 @@ import { MIB, mount, resize, unmountAll } from "./full-disk/small-disk.ts";
 import { startsOnFullDisk } from "./full-disk/start-again.ts";
 import { streamsWithoutRoom } from "./full-disk/stream-snapshots.ts";
 
-const HELP = `npm run full-disk -- [options]
+const HELP = `npm run suite -- full-disk [options]
 
 Members whose data dirs are small file systems of their own (tmpfs, so this needs root) run until the disk is full. One that can
 write neither log nor store, alone or among three, ends with one clear line and exit code 1, also when it is started again on the

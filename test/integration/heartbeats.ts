@@ -13,7 +13,7 @@ import { largeWorks, logins } from "./heartbeats/large-works.ts";
 import { Listener } from "./heartbeats/listener.ts";
 import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
-const HELP = `npm run heartbeats -- [options]
+const HELP = `npm run suite -- heartbeats [options]
 
 The leader of three members with a million keys gets dear requests, floods that nobody reads, a snapshot of all its data and a major
 collection of garbage, one after the other, while 200 writes a second go on. A learner listens to its heartbeats, which are sent every

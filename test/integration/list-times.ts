@@ -12,7 +12,7 @@ import type { KubeApi, KubeList } from "./control-plane/kube-api.ts";
 import { makeStoreCertificate, startApiServer } from "./control-plane/start-control-plane.ts";
 import { judgeStreaming } from "./control-plane/judge-streaming.ts";
 
-const HELP = `npm run list-times -- [options]
+const HELP = `npm run suite -- list-times [options]
 
 Two API servers, one over Kvorum and one over etcd 3.7, list their ConfigMaps from the store in turn, without a watch cache.
 Kvorum may take no longer, and its memory may grow no more.

@@ -9,7 +9,7 @@ import { WriteLoad } from "../support/write-load.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
 import { judgeLog, membershipLog } from "./membership-log.ts";
 
-const HELP = `npm run membership -- [options]
+const HELP = `npm run suite -- membership [options]
 
 A cluster goes 1 → 3 → 5 → 3 → 1 through learners, the leader among those removed, then members are replaced (alone, a
 follower, the leader), under the writes of one client that retries over all endpoints. Prints the longest gap between two

@@ -12,7 +12,7 @@ import { WriteLoad } from "../support/write-load.ts";
 import { LeaseOwner } from "./standstills/lease-owner.ts";
 import { LockRecord, rivalForLock } from "./standstills/lock-rival.ts";
 
-const HELP = `npm run standstills -- [options]
+const HELP = `npm run suite -- standstills [options]
 
 Members of three are stopped for 0.5 to 10 s at random (SIGSTOP), as a paused machine or a long collection would, while
 writes, leases, locks and watches go on. No acknowledged write may be lost, no renewed lease expire, no lock be held twice, and

@@ -5,7 +5,7 @@ import { cacheOf, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.
 import { runRustSuite } from "./own-suites.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
 
-/** `npm run clients`: clients of other languages against three members with TLS and auth. */
+/** `npm run suite -- clients`: clients of other languages against three members with TLS and auth. */
 const CHECKS_TIMEOUT_MS = 180_000;
 
 const { values: options } = parseArgs({
@@ -25,7 +25,7 @@ interface Counts {
 }
 
 if (options.help) {
-  console.log(`npm run clients [-- --server NAME] [--only LANGUAGE] [--allow-missing] [--suites] [--verbose]
+  console.log(`npm run suite -- clients [--server NAME] [--only LANGUAGE] [--allow-missing] [--suites] [--verbose]
 
 Runs the clients of test/conformance/clients against a cluster of three with TLS and auth: for each its features, a line each.
 What they need is downloaded and built once, and kept in the user's cache folder.

@@ -8,7 +8,7 @@ async function runSeed(seed: number): Promise<SimulationFigures> {
   try {
     return await new ClusterSimulation({ seed }).run();
   } catch (error) {
-    throw new Error(`again: npm run sim -- --seed ${String(seed)} --trace`, { cause: error });
+    throw new Error(`again: npm run suite -- sim --seed ${String(seed)} --trace`, { cause: error });
   }
 }
 
