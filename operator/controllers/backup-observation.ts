@@ -1,3 +1,4 @@
+import { jobKind } from "../kube/kinds.ts";
 import { keyOf, keyText } from "../kube/object-key.ts";
 import type { DeletionObservation } from "../plan/backup-deletion.ts";
 import { backupSource } from "../plan/backup-source.ts";
@@ -7,12 +8,13 @@ import { volumeSource, type MemberVolume } from "../plan/volume-source.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose } from "../types/names.ts";
+import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../types/names.ts";
 import { BY_BACKUP } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
 import { clusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { observeJob } from "./observe-job.ts";
+import { isOwnerless } from "./own-object.ts";
 
 /** A cluster is down while its volumes are read. Kubernetes takes six minutes to take a volume from a node that is gone. */
 const VOLUME_BEGIN_LIMIT_MS = 600_000;
@@ -56,6 +58,7 @@ export async function observeDeletion(world: Looking, backup: EtcdBackup): Promi
     nowMs: world.clock.unixMs(),
     backup,
     hasStore: storeOf(world, backup) !== undefined,
+    isOrphaning: await isOrphaning(world, backup),
     upload: await outcomeOf(world, backup, "upload"),
     uploads: world.informers.pods
       .byIndex(BY_BACKUP, keyOf(backup))
@@ -67,6 +70,15 @@ export async function observeDeletion(world: Looking, backup: EtcdBackup): Promi
       ),
     deletion: await outcomeOf(world, backup, "delete"),
   };
+}
+
+/** Kubernetes may have removed its finalizer already. Then only an upload Job without an owner shows it. */
+async function isOrphaning({ client, informers }: Looking, { metadata, spec }: EtcdBackup): Promise<boolean> {
+  if (metadata.finalizers?.includes(FINALIZERS.orphan) === true) return true;
+  const place = { namespace: metadata.namespace, name: backupJobName(metadata.name, "upload") };
+  // The cache may still show the owner.
+  const job = informers.jobs.get(keyText(place)) && (await client.find(jobKind, place));
+  return job !== undefined && isOwnerless(spec.clusterRef.name, job);
 }
 
 /** The store that a backup goes to. */

@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { keyOf } from "../kube/object-key.ts";
 import { readRecord, recordPatch, type ClaimRecord } from "../resources/claim-record.ts";
+import { releaseOf } from "../resources/etcd-release.ts";
 import type { WantedPart } from "../resources/wanted-objects.ts";
 import { lifeAfter, lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { certificateSecretName, LABELS } from "../types/names.ts";
-import type { TlsMode } from "../types/tls-schema.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
 import { certificateData } from "./certificate-secret.ts";
 import type { ClusterObjects, StoredClaim } from "./cluster-objects.ts";
@@ -18,13 +18,15 @@ type Claims = Pick<ClusterObjects, "claims">;
 export function recordParts(
   world: Caches,
   cluster: EtcdCluster,
-  objects: Claims,
-  tlsMode: TlsMode,
+  objects: Pick<ClusterObjects, "claims" | "statefulSet">,
+  settings: Pick<ClaimRecord, "tlsMode" | "isRestricted">,
 ): readonly WantedPart[] {
   if (cluster.status?.clusterID === undefined) return [];
   const claims = claimsOf(objects, [cluster.metadata.uid]);
   const restores = [...readRecord(claims).restores, ...finishedRestores(world, cluster)];
-  const record: ClaimRecord = { tlsMode, authorityDigest: authorityDigest(world, cluster), restores };
+  const template = objects.statefulSet?.spec?.template;
+  const release = template && releaseOf(template);
+  const record: ClaimRecord = { ...settings, release, authorityDigest: authorityDigest(world, cluster), restores };
   return claims
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .map((claim) => ({ kind: "ClaimRecord", name: claim.metadata.name, patch: recordPatch(record, claim) }));

@@ -1,7 +1,8 @@
+import { readRecord } from "../resources/claim-record.ts";
 import { wasFounded } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { memberObjectName } from "../types/names.ts";
-import type { StoredStatefulSet } from "./cluster-objects.ts";
+import type { StoredStatefulSet, ClusterObjects } from "./cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { hasObject } from "./object-names.ts";
 
@@ -14,9 +15,12 @@ export function isRestricted(
   { informers }: ControllerWorld,
   cluster: EtcdCluster,
   set: StoredStatefulSet | undefined,
+  claims: ClusterObjects["claims"] = [],
 ): boolean {
   const { metadata, status } = cluster;
-  const isNew = set === undefined && !wasFounded(cluster);
+  // No cluster is founded beside the claims of a deleted one, so this one will adopt them, and their clients.
+  const kept = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
+  const isNew = set === undefined && !wasFounded(cluster) && readRecord(kept).isRestricted !== false;
   return (
     isNew ||
     status?.restricted === true ||

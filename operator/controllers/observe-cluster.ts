@@ -76,7 +76,7 @@ export async function observeCluster(
   const nowMs = world.clock.unixMs();
   const pods = observedPods(cluster, objects, looks, silences, nowMs);
   const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);
-  const restricted = isRestricted(world, cluster, objects.statefulSet);
+  const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
   const outside = observeOutside(world, cluster, objects);
   const tls = observedTls(world, cluster, objects);
   const parts = wantedParts(world, cluster, objects, {

@@ -39,7 +39,13 @@ export async function requestAuthority(
 async function applyRequest(world: ControllerWorld, cluster: EtcdCluster, request: AuthorityRequest): Promise<void> {
   const { name, namespace } = request.metadata;
   try {
-    const live = await findOwn(world, cluster, certificateKind, { namespace, name }, cluster);
+    const live = await findOwn(
+      world,
+      cluster,
+      certificateKind,
+      { namespace, name },
+      cluster.spec.bootstrap?.adopt === undefined ? undefined : cluster.metadata.name,
+    );
     await world.client.apply(certificateKind, request, { force: live !== undefined, ...BRIEFLY });
   } catch (error) {
     if (!isFault(error, "NotFound", "Forbidden")) throw error;

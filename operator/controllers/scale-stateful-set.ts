@@ -3,6 +3,7 @@ import { statefulSetKind } from "../kube/kinds.ts";
 import { wantedRelease } from "../resources/etcd-release.ts";
 import { statefulSet } from "../resources/stateful-set.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { adoptedRecord } from "./claim-records.ts";
 import { applyPart } from "./cluster-parts.ts";
 import type { ControllerWorld } from "./controller-world.ts";
 import { objectNames } from "./object-names.ts";
@@ -28,7 +29,7 @@ export async function scaleStatefulSet(
         account,
         tlsMode: nextTls(world, cluster, objects),
         layout: objects.secrets.layout,
-        release: wantedRelease(cluster, undefined),
+        release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
       },
     });
     return applyPart(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });

@@ -81,7 +81,7 @@ export function wantedParts(
   return [
     ...servingParts(cluster, objects, world.clock.unixMs()),
     ...parts,
-    ...recordParts(world, cluster, objects, tlsMode),
+    ...recordParts(world, cluster, objects, { tlsMode, isRestricted }),
   ];
 }
 

@@ -6,8 +6,10 @@ import { secretKind } from "../kube/kinds.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
 import type { CertificateSecret } from "../resources/kubernetes-objects.ts";
 import { metaOf, ownerReference } from "../resources/written-meta.ts";
+import { MAX_REPLICAS } from "../types/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { EtcdUser } from "../types/etcd-user.ts";
+import { clusterSecretNames } from "../types/names.ts";
 import { takenCertificate } from "./brought-certificate.ts";
 import { certificateData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "./controller-world.ts";
@@ -37,8 +39,9 @@ export async function writeCertificate(
   const { client, informers } = world;
   const { namespace } = cluster.metadata;
   const place = { namespace, name: wanted.secret };
-  const there =
-    known ?? (await findOwn(world, owner, secretKind, place, owner.kind === "EtcdUser" ? cluster : undefined));
+  // A user takes back its orphaned Secret by itself. Those of the cluster wait for `spec.bootstrap.adopt`.
+  const isOfUser = !clusterSecretNames(cluster.metadata.name, MAX_REPLICAS).includes(wanted.secret);
+  const there = known ?? (await findOwn(world, owner, secretKind, place, isOfUser ? cluster.metadata.name : undefined));
   const metadata = { ...metaOf(cluster, wanted.secret), ownerReferences: [ownerReference(owner)] };
   const { labels } = metadata;
   if (there && !known) {

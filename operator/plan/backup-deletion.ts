@@ -1,6 +1,6 @@
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import { FINALIZERS } from "../types/names.ts";
-import { ownsKey } from "./backup-record.ts";
+import { ownsKey, sharesSnapshot } from "./backup-record.ts";
 import type { JobOutcome } from "./job-outcome.ts";
 
 /** So long the deletion of a stored snapshot is tried before the object is let go without it. */
@@ -22,6 +22,8 @@ export interface DeletionObservation {
   readonly nowMs: number;
   readonly backup: EtcdBackup;
   readonly hasStore: boolean;
+  /** Whether it was deleted with `--cascade=orphan`. */
+  readonly isOrphaning?: boolean;
   readonly upload: JobOutcome;
   /** Whether a pod of the upload may still write. */
   readonly uploads: boolean;
@@ -47,6 +49,9 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   const { finalizers = [], deletionTimestamp = "" } = backup.metadata;
   if (!finalizers.includes(FINALIZERS.backup)) return { kind: "None" };
   if (backup.spec.deletionPolicy === "Retain" || backup.status?.key === undefined) return { kind: "Release" };
+  if (observation.isOrphaning === true) return { kind: "Release" };
+  if (sharesSnapshot(backup))
+    return { kind: "Release", leftBehind: "this is a copy, and the original may still need it" };
   if (!ownsKey(backup, backup.status.key)) return { kind: "Release", leftBehind: "it belongs to another EtcdBackup" };
   const step = towardsDeletion(observation, backup.status.key);
   const limitMs = limitOf(observation);

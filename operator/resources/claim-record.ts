@@ -1,13 +1,18 @@
 import { ANNOTATIONS } from "../types/names.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
+import type { EtcdRelease } from "./etcd-release.ts";
 
 const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
+const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
 
 /** What a cluster records on its claims, because they outlive every other object. */
 export interface ClaimRecord {
   /** Undefined if no claim has a record. */
   readonly tlsMode: TlsMode | undefined;
   readonly authorityDigest: string | undefined;
+  readonly release: EtcdRelease | undefined;
+  /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  readonly isRestricted: boolean | undefined;
   /** Names of the in-place restores that have completed on the data. */
   readonly restores: readonly string[];
 }
@@ -22,11 +27,14 @@ export interface RecordPatch {
   readonly metadata: { readonly annotations: Readonly<Record<string, string>> };
 }
 
-/** Merges the records of several claims. If they disagree on TLS, the strictest mode counts. */
+/** Merges the records of several claims. If they disagree, the strictest setting and the newest release count. */
 export function readRecord(claims: readonly RecordingClaim[]): ClaimRecord {
   const valuesOf = (key: string): readonly string[] => claims.flatMap((each) => each.metadata.annotations?.[key] ?? []);
   const modes = valuesOf(ANNOTATIONS.tlsMode);
+  const [releases, restricted] = [valuesOf(ANNOTATIONS.compatibility), valuesOf(ANNOTATIONS.restricted)];
   return {
+    release: NEWEST_FIRST.find((release) => releases.includes(release)),
+    isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
     tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
     authorityDigest: valuesOf(ANNOTATIONS.authorityDigest)[0],
     restores: valuesOf(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
@@ -35,12 +43,14 @@ export function readRecord(claims: readonly RecordingClaim[]): ClaimRecord {
 
 /** The patch that writes the record on a claim; undefined if the claim has it already. */
 export function recordPatch(
-  { tlsMode, authorityDigest, restores }: ClaimRecord,
+  { tlsMode, authorityDigest, release, isRestricted, restores }: ClaimRecord,
   { metadata }: RecordingClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
     ...(authorityDigest !== undefined && { [ANNOTATIONS.authorityDigest]: authorityDigest }),
+    ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
+    ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
     ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
   };
   const isThere = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);

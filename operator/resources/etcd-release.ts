@@ -18,10 +18,16 @@ export function releaseOf(pod: Commanded): EtcdRelease {
 
 /**
  * New clusters get the newest. Others stay as they are until the spec says otherwise, because the data rise with the last member
- * and cannot simply go back. The template says how they are, and the status if the StatefulSet is gone.
+ * and cannot simply go back. The template says how they are, and the status if the StatefulSet is gone. Adopted volumes keep
+ * the release that is `recorded` on their claims.
  */
-export function wantedRelease(cluster: EtcdCluster, template: Commanded | undefined): EtcdRelease {
+export function wantedRelease(
+  cluster: EtcdCluster,
+  template: Commanded | undefined,
+  recorded?: EtcdRelease,
+): EtcdRelease {
   const told = cluster.spec.server.compatibility ?? (template && releaseOf(template));
   if (told !== undefined) return told;
+  if (recorded !== undefined && !wasFounded(cluster)) return recorded;
   return !wasFounded(cluster) || cluster.status?.etcdVersion?.startsWith("3.7.") === true ? "v3.7" : "v3.6";
 }

@@ -70,6 +70,12 @@ export const ANNOTATIONS = {
   completedRestores: "kvorum.io/completed-restores",
   /** On a claim: the cluster's TLS mode. */
   tlsMode: "kvorum.io/tls-mode",
+  /** On a claim: the etcd version that the members are compatible with. */
+  compatibility: "kvorum.io/compatibility",
+  /** On a claim: whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  restricted: "kvorum.io/restricted",
+  /** Set by a user on a copy of an EtcdBackup, to the copy's own UID: it may delete the snapshot. */
+  ownsSnapshot: "kvorum.io/owns-snapshot",
   /** On a claim: a digest of the cluster's CA certificate. */
   authorityDigest: "kvorum.io/authority-digest",
   /** On a finished EtcdBackup: its result as JSON, so that a copy of the object stays that backup. */

@@ -53,9 +53,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   resources: [pods, persistentvolumeclaims]
   verbs: [list, watch]
 # Make what is not there, after a look whose it is that has the name already
+# An adoption sets owner references, for which the admission plugin OwnerReferencesPermissionEnforcement requires delete.
 - apiGroups: [""]
   resources: [services, serviceaccounts, configmaps]
-  verbs: [get, list, watch, create, patch]
+  verbs: [get, list, watch, create, patch, delete]
 # Certificates of clusters with TLS, which are looked for by the operator's label. Kubernetes cannot grant Secrets by label.
 - apiGroups: [""]
   resources: [secrets]
@@ -108,6 +109,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if (.Values.certManager).enabled }}
 - apiGroups: [cert-manager.io]
   resources: [certificates]
-  verbs: [get, create, patch]
+  verbs: [get, create, patch, delete]
 {{- end }}
 {{- end -}}

@@ -164,13 +164,24 @@ describe("a deletion", () => {
     },
   );
 
-  test("of an EtcdUser with --cascade=orphan keeps the user in etcd", async () => {
+  test("of an EtcdUser with --cascade=orphan keeps the user, and a new one takes back the Secret", async () => {
     await start({ replicas: 1 });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await simulation.lives();
     deleteWith(simulation, "users", "shop", "orphan");
     await simulation.untilAtRest("it is gone", () => uidsOf("users").length === 0);
     expect([...simulation.members.rafts.values()][0]?.users.userNames).toContain("shop");
+    const { uid } = simulation.objects.create("users", etcdUser()).metadata;
+    await simulation.lives();
+    expect(simulation.objects.get("secrets", "shop").metadata.ownerReferences).toMatchObject([{ uid }]);
+  });
+
+  test("of an EtcdBackup with --cascade=orphan keeps its snapshot", async () => {
+    await start({ ...PLAIN, replicas: 1 });
+    await takeBackup(etcdBackup({ deletionPolicy: "Delete" }));
+    deleteWith(simulation, "backups", "b", "orphan");
+    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.nature.jobs.stored.size).toBe(1);
   });
 });
 
@@ -195,6 +206,20 @@ describe("adopted volumes", () => {
     expect(eventsOf("TlsChanged")).toHaveLength(1);
     await simulation.lives({ bootstrap: null });
     expect(simulation.cluster().status?.tls?.notice).toBeUndefined();
+  });
+
+  test("keep etcd 3.6 and an open network", async () => {
+    const formerUid = await start({ ...PLAIN, replicas: 1, server: { compatibility: "v3.6" } });
+    // As an earlier release made it.
+    simulation.objects.setStatus("clusters", "x", { restricted: null });
+    simulation.objects.delete("networkPolicies", "x-kvorum");
+    await simulation.upgrade(simulation.platform.image);
+    await simulation.lives();
+    await deleteCluster("background");
+    simulation.objects.create("clusters", etcdCluster({ ...SPEC, replicas: 1 }));
+    await adopt(formerUid);
+    expect(simulation.cluster().status?.etcdVersion).toBe("3.6.0");
+    expect(uidsOf("networkPolicies")).toEqual([]);
   });
 
   test("keep Disabled", async () => {
@@ -226,7 +251,8 @@ describe("objects that are created again with new UIDs", () => {
     expect(simulation.objects.get("secrets", "shop").metadata.ownerReferences).toMatchObject([
       { uid: uidsOf("users")[0] },
     ]);
-    expect(backup().status).toEqual(status);
+    expect(backup().status).toMatchObject({ phase: "Verified", key: status?.key, completedAt: status?.completedAt });
+    expect(findCondition(backup().status?.conditions, "Verified")?.reason).toBe("VerifiedByOriginal");
     expect(simulation.nature.jobs.everStored).toBe(1);
     expect(findCondition(restore().status?.conditions, "Complete")?.reason).toBe("AlreadyRestored");
   });
@@ -248,6 +274,23 @@ describe("objects that are created again with new UIDs", () => {
     expect(simulation.nature.jobs.stored.size).toBe(2);
   });
 
+  test.each([false, true])("a copy deletes the snapshot only if it was given it: %s", async (isGiven) => {
+    await start({ ...PLAIN, replicas: 1 });
+    await takeBackup();
+    const copy = copyOf(simulation.objects.get("backups", "b")) as EtcdBackup;
+    simulation.objects.delete("backups", "b");
+    const { uid } = simulation.objects.create("backups", {
+      ...copy,
+      spec: { ...copy.spec, deletionPolicy: "Delete" },
+    }).metadata;
+    if (isGiven)
+      simulation.objects.patch("backups", "b", { metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: uid } } });
+    await simulation.lives();
+    simulation.objects.delete("backups", "b");
+    await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
+    expect(simulation.nature.jobs.stored.size).toBe(isGiven ? 0 : 1);
+  });
+
   test("deleting the copy of another namespace's backup keeps that snapshot", async () => {
     await start({ ...PLAIN, replicas: 1 });
     await takeBackup(etcdBackup({ deletionPolicy: "Retain" }));
@@ -258,6 +301,9 @@ describe("objects that are created again with new UIDs", () => {
     const key = backup().status?.key ?? "";
     expect(key).toMatch(/^other\//);
     simulation.nature.jobs.stored.add(key);
+    simulation.objects.patch("backups", "b", {
+      metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: backup().metadata.uid } },
+    });
     simulation.objects.delete("backups", "b");
     await simulation.untilAtRest("it is gone", () => uidsOf("backups").length === 0);
     expect(simulation.nature.jobs.stored).toContain(key);

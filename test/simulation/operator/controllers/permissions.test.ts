@@ -13,6 +13,10 @@ const BESIDES: Readonly<Record<string, string>> = {
   "get kvorum.io/etcdbackups": "a schedule looks whose the EtcdBackup is that it finds in its place",
   "delete core/pods": "a pod that cannot start is deleted if its budget refuses the eviction (drains.test.ts)",
   "delete apps/statefulsets": "an adoption replaces an orphaned StatefulSet (other-tools.test.ts)",
+  "delete core/services":
+    "an adoption sets their owner, which OwnerReferencesPermissionEnforcement treats as a deletion",
+  "delete core/serviceaccounts": "the same",
+  "delete core/configmaps": "the same",
   "get batch/jobs": "a backup looks whose the Job is that it finds in its place",
   "patch core/secrets": "a certificate is renewed",
   "delete core/secrets": "a member has left, or no longer shares a certificate",
