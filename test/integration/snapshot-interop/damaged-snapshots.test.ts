@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
@@ -81,7 +81,7 @@ test.each(GOLDENS)(
 test("the commands say it in one line, with exit code 1", () => {
   const folder = tempFolder();
   const file = join(folder, "damaged.db");
-  writeFileSync(file, readFileSync(join(import.meta.dirname, "../golden/snapshots/auth.db")).subarray(0, 9000));
+  writeFileSync(file, goldenFile("snapshots/auth.db").subarray(0, 9000));
   for (const args of [
     ["status", file],
     ["restore", file, "--skip-hash-check", "--data-dir", join(folder, "data")],
