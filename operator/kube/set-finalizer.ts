@@ -22,7 +22,9 @@ export async function setFinalizer<T extends KubeObject>(
   const body = { metadata: { resourceVersion, finalizers: wanted } };
   try {
     const object = await client.mergePatch(kind, { namespace, name }, body);
-    memory.remember(object);
+    // The watch may report the deletion before this response arrives, and nothing would remove the object again.
+    const isGone = live.metadata.deletionTimestamp !== undefined && wanted.length === 0;
+    if (!isGone) memory.remember(object);
     return object;
   } catch (error) {
     if (finalizer.isWanted || !isFault(error, "NotFound")) throw error;

@@ -85,6 +85,16 @@ describe("a finalizer", () => {
     expect(live.metadata.finalizers).toEqual(["theirs"]);
   });
 
+  test("that was the last of a deleted object does not put the object back into the cache", async () => {
+    const ours = { name: "kvorum.io/cluster", isWanted: true };
+    await setFinalizer(client, clusterKind, live, ours, memory);
+    harness.kube.store.delete(place, {});
+    live = await client.get(clusterKind, { namespace: "a", name: "db" });
+    remembered = [];
+    await setFinalizer(client, clusterKind, live, { ...ours, isWanted: false }, memory);
+    expect(remembered).toEqual([]);
+  });
+
   test("is not touched on an object that has changed", async () => {
     harness.kube.store.mergePatch(place, { metadata: { finalizers: ["theirs"] } }, other);
     const set = setFinalizer(client, clusterKind, live, { name: "kvorum.io/cluster", isWanted: true }, memory);
