@@ -17,6 +17,7 @@ import { foreignObjects } from "./scenarios/foreign-objects.ts";
 import { forbidParallelBackups } from "./scenarios/forbid-parallel-backups.ts";
 import { hibernateAndResume } from "./scenarios/hibernate-and-resume.ts";
 import { issuer } from "./scenarios/issuer.ts";
+import { keepLast } from "./scenarios/keep-last.ts";
 import { killedDuringBackup } from "./scenarios/killed-during-backup.ts";
 import { leaderLeaves } from "./scenarios/leader-leaves.ts";
 import { loseDisk } from "./scenarios/lose-disk.ts";
@@ -47,7 +48,7 @@ import { turnAuthenticationOn } from "./scenarios/turn-authentication-on.ts";
 import { turnTlsOn } from "./scenarios/turn-tls-on.ts";
 import { users } from "./scenarios/users.ts";
 
-/** What `npm test` runs: the main job. */
+/** What `npm run test:e2e` runs: the main job. */
 export const SHORT: readonly Scenario[] = [createThree, scaleUnderLoad, deletePod, loseDisk, backUpAndRestore];
 
 /** What `npm run verify` runs. */
@@ -92,6 +93,7 @@ export const ALL: readonly Scenario[] = [
   ownNamespaces,
   backUpAndRestore,
   sharedNamespace,
+  keepLast,
   killedDuringBackup,
   apiServerDown,
   restoreInPlace,
