@@ -1,9 +1,10 @@
 import { defineConfig } from "vitest/config";
+import { LONG_SIMULATIONS } from "./tools/suites.ts";
 
 /** The tests beyond `npm test`; a path selects a tier. Two files run at a time, since each starts servers and then mostly waits. */
 export default defineConfig({
   test: {
-    include: ["test/{tidy,integration,conformance,timed,package}/**/*.test.ts"],
+    include: ["test/{tidy,integration,conformance,timed,package}/**/*.test.ts", ...LONG_SIMULATIONS],
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },

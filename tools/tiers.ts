@@ -7,6 +7,7 @@ const programs: Step = { name: "programs", command: ["node", "tools/programs.ts"
 /** Needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
   build,
+  { name: "long-simulations", command: testFiles("test/simulation/") },
   { name: "processes", command: testFiles("test/integration/") },
   { name: "package", command: testFiles("test/package/tarball") },
   { name: "permits", command: suite("permits") },
