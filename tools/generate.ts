@@ -13,7 +13,7 @@ execFileSync(join(repositoryRoot, "node_modules/.bin/buf"), ["generate", "--outp
   cwd: repositoryRoot,
   stdio: "inherit",
 });
-writeFileSync(join(target, "docs/server-flags.md"), flagsReference());
+writeFileSync(join(target, "docs/server/flags.md"), flagsReference());
 const transcript = readFileSync(join(repositoryRoot, "docs/demo.txt"), "utf8");
 writeFileSync(join(target, "docs/demo.svg"), terminalPicture(transcript, "What npm run demo shows"));
 await generateCrds(target);

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 
 test("what `npm run generate` makes is what is committed", () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-generated-"));
-  mkdirSync(join(folder, "docs"));
+  mkdirSync(join(folder, "docs/server"), { recursive: true });
   execFileSync(process.execPath, ["--no-warnings", "tools/generate.ts", folder], { stdio: "pipe" });
   const generated = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())

@@ -35,7 +35,7 @@ describe("the reference", () => {
   });
 
   test("is what the documentation shows", () => {
-    const page = new URL("../../../docs/server-flags.md", import.meta.url);
+    const page = new URL("../../../docs/server/flags.md", import.meta.url);
     expect(readFileSync(page, "utf8")).toBe(flagsReference());
   });
 
