@@ -12,7 +12,7 @@ const PEER_URLS = { a: "unix://localhost:1", b: "unix://localhost:2" } as const;
 const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as const;
 
 /**
- * Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/tune-collector` sets none.
+ * Runs `etcd`, and saves its bytecode when told to. That is good only under the flags that a start has, so `host/v8/tune-collector` sets none.
  * It ends with a build that is interrupted.
  */
 const REHEARSAL = `
@@ -30,7 +30,7 @@ const REHEARSAL = `
   program.require("./etcd.js");`;
 
 /**
- * Leaves beside the bundled server the bytecode of what a member runs until it serves (`host/compiled-program`): two members found a
+ * Leaves beside the bundled server the bytecode of what a member runs until it serves (`host/v8/compiled-program`): two members found a
  * cluster, and one is killed and started again.
  */
 export async function compileAhead(programFolder: string): Promise<void> {

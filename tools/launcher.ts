@@ -34,7 +34,7 @@ const OPERATOR_SEMI_SPACE_MIB = 2;
 const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
- * What the pinned Node is started with; more is set in `server/host/tune-collector.ts`. SIGUSR1 ends a server, as it
+ * What the pinned Node is started with; more is set in `server/host/v8/tune-collector.ts`. SIGUSR1 ends a server, as it
  * does in Go, and opens no debugger.
  */
 export const NODE_FLAGS = [

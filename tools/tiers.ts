@@ -54,7 +54,7 @@ const verify: readonly Step[] = [
   { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "consensus-thread")) },
   {
     name: "timed-unit",
-    command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch-stream", "client/client.test"]),
+    command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
   },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
   { name: "sim", command: suite("sim", "--seeds", "2000") },

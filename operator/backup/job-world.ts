@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { freeBytes } from "../../server/host/free-space.ts";
-import { nodeDisk } from "../../server/host/node-disk.ts";
+import { freeBytes } from "../../server/host/disk/free-space.ts";
+import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../server/ports/disk.ts";
 
 /** What a Job needs of the machine, so that tests can give it another one. */

@@ -1,4 +1,4 @@
-import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { dataFolder, newestStoreFolder } from "../../server/volume/data-folder.ts";
 import { finishReplacement, freshFolder } from "../../server/volume/replacement.ts";
 import { readVolume } from "../../server/volume/volume-files.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { cryptoRandom } from "../../server/host/crypto-random.ts";
-import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { dataFolder } from "../../server/volume/data-folder.ts";
 import { restoreSnapshot } from "../../server/volume/restore-snapshot.ts";

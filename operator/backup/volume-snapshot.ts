@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { hexId } from "../../server/base/ids.ts";
 import { messageOf } from "../../server/base/message-of.ts";
-import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
 import { dataFolder, DataFolderError } from "../../server/volume/data-folder.ts";
 import { readStoppedMember } from "../../server/volume/read-stopped-member.ts";

@@ -1,8 +1,8 @@
 import type { X509Certificate } from "node:crypto";
-import { CLIENT, SERVER } from "../../server/host/certificate-chain.ts";
-import { readCertificate } from "../../server/host/certificate.ts";
+import { CLIENT, SERVER } from "../../server/host/x509/certificate-chain.ts";
+import { readCertificate } from "../../server/host/x509/certificate.ts";
 import type { WantedCertificate } from "../resources/cluster-certificates.ts";
-import { CERTIFICATE_MS, DAY_MS } from "../plan/certificate-life.ts";
+import { CERTIFICATE_MS, DAY_MS } from "../plan/tls/certificate-lifetime.ts";
 import { judgeCertificate } from "./judge-certificate.ts";
 import {
   certificateIn,
@@ -63,7 +63,7 @@ export async function copyOf(given: SecretData, nowMs: number): Promise<Readonly
   const isIntermediate = first !== undefined && !isIssuedBy(first, first);
   const pair = { certificate: first?.toString() ?? "", key: secretText(given, "tls.key") ?? "" };
   // Loaded only when needed: it takes 25 MB.
-  const { selfSignedTwin } = await import("../../server/host/issue-certificate.ts");
+  const { selfSignedTwin } = await import("../../server/host/x509/issue-certificate.ts");
   const certificate = isIntermediate ? await selfSignedTwin(pair) : pair.certificate;
   return secretData({
     "ca.crt": certificate,

@@ -1,7 +1,7 @@
-import { issueCertificate, type IssuedCertificate } from "../../server/host/issue-certificate.ts";
+import { issueCertificate, type IssuedCertificate } from "../../server/host/x509/issue-certificate.ts";
 import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
-import { expiryMs, toTrust } from "../plan/authority-change.ts";
-import { AUTHORITY_MS, CLOCK_SKEW_MS } from "../plan/certificate-life.ts";
+import { expiryMs, toTrust } from "../plan/tls/ca-rotation.ts";
+import { AUTHORITY_MS, CLOCK_SKEW_MS } from "../plan/tls/certificate-lifetime.ts";
 import { hostNames } from "./host-name.ts";
 import { judgeCertificate, namesIn, OTHER_HOSTS } from "./judge-certificate.ts";
 import { authorityOf, leafIn } from "./leaf-in.ts";

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
-import { signingAlgorithm } from "../../server/host/signing-algorithm.ts";
+import { signingAlgorithm } from "../../server/host/x509/signing-algorithm.ts";
 import { subjectOf, type WantedCertificate } from "../resources/cluster-certificates.ts";
-import { isTold, renewalMs, replaceableMs, successionMs } from "../plan/authority-change.ts";
+import { isTold, renewalMs, replaceableMs, successionMs } from "../plan/tls/ca-rotation.ts";
 import { hostNames } from "./host-name.ts";
 import { leafIn } from "./leaf-in.ts";
 import { certificateIn, keyFlaw, secretText, type SecretData } from "./secret-data.ts";

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import type { Authority, Leaf, Validity } from "../plan/authority-change.ts";
+import type { Authority, Leaf, Validity } from "../plan/tls/ca-rotation.ts";
 import { certificateIn, isIssuedBy, trustedIn, type SecretData } from "./secret-data.ts";
 
 /** Each look at a cluster asks for it again, and signatures are slow to check. */

@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { pemCertificates } from "../../server/host/pem-certificates.ts";
+import { pemCertificates } from "../../server/host/x509/pem-certificates.ts";
 
 /** `data` of a Secret: each value in base64. The keys are those of Secrets of the type `kubernetes.io/tls`, and `ca.crt`. */
 export type SecretData = Readonly<Partial<Record<string, string>>>;

@@ -1,4 +1,4 @@
-import { signer, type Office, type Signer } from "../plan/authority-change.ts";
+import { signer, type Office, type Signer } from "../plan/tls/ca-rotation.ts";
 import { authorityOf } from "./leaf-in.ts";
 import {
   certificateIn,

@@ -3,14 +3,14 @@ import { isFault, retryAfterOf } from "../kube/kube-error.ts";
 import { WorkQueue, type WorkResult } from "../kube/work-queue.ts";
 import type { Logger } from "../observability/logger.ts";
 import type { OperatorMetrics } from "../observability/operator-metrics.ts";
-import { feedBackupQueues } from "./backup-queues.ts";
+import { feedBackupQueues } from "./backup/backup-queues.ts";
 import type { ControllerWorld } from "./controller-world.ts";
-import { EtcdBackupController } from "./etcd-backup-controller.ts";
-import { EtcdBackupScheduleController } from "./etcd-backup-schedule-controller.ts";
-import { EtcdClusterController } from "./etcd-cluster-controller.ts";
-import { EtcdRestoreController } from "./etcd-restore-controller.ts";
-import { EtcdUserController } from "./etcd-user-controller.ts";
-import { feedUserQueue } from "./user-queue.ts";
+import { EtcdBackupController } from "./backup/etcd-backup-controller.ts";
+import { EtcdBackupScheduleController } from "./backup/etcd-backup-schedule-controller.ts";
+import { EtcdClusterController } from "./cluster/etcd-cluster-controller.ts";
+import { EtcdRestoreController } from "./restore/etcd-restore-controller.ts";
+import { EtcdUserController } from "./user/etcd-user-controller.ts";
+import { feedUserQueue } from "./user/user-queue.ts";
 import { BY_CLUSTER } from "./informers.ts";
 
 /**

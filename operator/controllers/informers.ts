@@ -27,8 +27,8 @@ import type { IndexFunction } from "../kube/object-cache.ts";
 import { keyText } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import { FIELD_MANAGER, LABELS } from "../types/names.ts";
-import { BACKUP_INDEXES, JOB_INDEXES, RESTORE_INDEXES, SCHEDULE_INDEXES } from "./backup-indexes.ts";
-import { USER_INDEXES } from "./user-indexes.ts";
+import { BACKUP_INDEXES, JOB_INDEXES, RESTORE_INDEXES, SCHEDULE_INDEXES } from "./backup/backup-indexes.ts";
+import { USER_INDEXES } from "./user/user-indexes.ts";
 
 /** The index of everything that belongs to a cluster, by `namespace/name` of the cluster. */
 export const BY_CLUSTER = "cluster";

@@ -1,8 +1,8 @@
-import type { JobOutcome } from "../plan/job-outcome.ts";
-import { jobOutcome, type StoredJob } from "./backup-job-outcome.ts";
-import type { StoredPod } from "./cluster-objects.ts";
+import type { JobOutcome } from "../plan/backup/job-outcome.ts";
+import { jobOutcome, type StoredJob } from "./backup/backup-job-outcome.ts";
+import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerWorld } from "./controller-world.ts";
-import { creationFailure } from "./pod-creation-trouble.ts";
+import { creationFailure } from "./cluster/observe/pod-creation-trouble.ts";
 
 /** A Job that has no pod after this time is asked why. */
 const POD_EXPECTED_MS = 10_000;

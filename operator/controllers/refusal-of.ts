@@ -1,8 +1,8 @@
 import { isFault, KubeError } from "../kube/kube-error.ts";
-import type { Refusal } from "../plan/refusal.ts";
-import type { Step } from "../plan/step.ts";
+import type { Refusal } from "../plan/cluster/refusal.ts";
+import type { Step } from "../plan/cluster/step.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
-import { UnfitSecretError } from "./unfit-secret-error.ts";
+import { UnfitSecretError } from "./tls/unfit-secret-error.ts";
 
 /** As much of the API server's words as a condition can bear. */
 const WORDS_MAX = 600;

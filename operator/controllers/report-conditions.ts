@@ -1,5 +1,5 @@
 import type { KubeObject } from "../kube/kube-object.ts";
-import { conditionEvent } from "../plan/condition-event.ts";
+import { conditionEvent } from "../plan/cluster/status/condition-event.ts";
 import type { Condition } from "../types/condition.ts";
 import { EVENT_REASONS } from "../types/event-reason.ts";
 import type { ControllerWorld } from "./controller-world.ts";

@@ -1,5 +1,5 @@
 import type { Index } from "../base/ids.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 import { varintSize, WireWriter } from "../proto/wire.ts";

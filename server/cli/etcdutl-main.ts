@@ -1,4 +1,4 @@
-import { tuneCollector } from "../host/tune-collector.ts";
+import { tuneCollector } from "../host/v8/tune-collector.ts";
 import { etcdutlMain } from "./etcdutl.ts";
 
 tuneCollector();

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { DEFAULT_COMPATIBILITY } from "../base/compatibility.ts";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { snapshotStatus } from "../snapshot/snapshot-file.ts";
 import { CommandError } from "./command-error.ts";

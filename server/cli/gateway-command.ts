@@ -6,7 +6,7 @@ import { splitHostPort } from "../config/server-url.ts";
 import { cryptoRandom } from "../host/crypto-random.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { notifyReady } from "../host/notify-ready.ts";
-import { trustSystemAuthorities } from "../host/system-authorities.ts";
+import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
 import { openFilesMax } from "../host/open-files-max.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { standardStream } from "../observability/standard-stream.ts";

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { observeBugs } from "../api/observe-bugs.ts";
+import { observeBugs } from "../api/telemetry/bug-metrics.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { callMetrics } from "../observability/call-metrics.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";

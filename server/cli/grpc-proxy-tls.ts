@@ -5,9 +5,9 @@ import { openSslCipher } from "../config/cipher-suites.ts";
 import { splitHostPort } from "../config/server-url.ts";
 import { tlsVersion } from "../config/tls-version.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import { trustSystemAuthorities } from "../host/system-authorities.ts";
-import { ServerTls, type TlsFiles } from "../host/tls-files.ts";
-import { TlsFileError } from "../host/tls-material.ts";
+import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
+import { ServerTls, type TlsFiles } from "../host/tls/tls-files.ts";
+import { TlsFileError } from "../host/tls/tls-material.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { UpstreamTls } from "../proxy/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
@@ -91,7 +91,7 @@ async function serverFiles(flags: FlagValues, logger: Logger): Promise<TlsFiles 
   }
   if (!flags.isSet("auto-tls")) return undefined;
   // What makes certificates is as large as the rest of the proxy.
-  const { selfSigned } = await import("../host/self-signed.ts");
+  const { selfSigned } = await import("../host/x509/self-signed.ts");
   const made = await selfSigned({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),
     hosts: [splitHostPort(flags.text("listen-addr"))?.host ?? ""],

@@ -5,7 +5,7 @@ import { StateMachine } from "../apply/state-machine.ts";
 import type { Revision } from "../base/ids.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { atOnce } from "../base/slices.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { HashKv, KeepSet, type HashKvResult } from "../mvcc/hash.ts";
 import { loadStore } from "../volume/load-store.ts";
 import type { DiskFile } from "../ports/disk.ts";

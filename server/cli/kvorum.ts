@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { dataFolder } from "../volume/data-folder.ts";
 import { walExists } from "../wal/wal.ts";
 import { addClientCommands } from "./client/client-commands.ts";

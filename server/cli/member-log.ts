@@ -1,6 +1,6 @@
 import { messageOf } from "../base/message-of.ts";
 import type { Config } from "../config/config.ts";
-import { LogFile } from "../host/log-file.ts";
+import { LogFile } from "../host/disk/log-file.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { logDestination } from "../observability/log-destination.ts";
 import { standardStream } from "../observability/standard-stream.ts";

@@ -1,22 +1,22 @@
 import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { observeBugs } from "../api/observe-bugs.ts";
+import { observeBugs } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/server-url.ts";
-import { PermitKey } from "../host/permit-key.ts";
+import { PermitKey } from "../host/credentials/permit-key.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { PermitTaker } from "../volume/permit-refusal.ts";
 import type { Logger } from "../ports/logger.ts";
 import { authParts } from "../main/auth-parts.ts";
-import { ClientHttp } from "../main/client-http.ts";
-import { ClientPort } from "../main/client-port.ts";
+import { ClientHttp } from "../main/listeners/client-http.ts";
+import { ClientPort } from "../main/listeners/client-port.ts";
 import { startConnectionThreads } from "../main/connection-thread.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
 import { makeLogHome } from "../main/make-log-home.ts";
-import { memberAnswer } from "../main/member-endpoints.ts";
+import { memberAnswer } from "../main/pod/member-endpoints.ts";
 import {
   healthUrlOf,
   memberConfig,
@@ -27,11 +27,11 @@ import {
   type TlsMode,
 } from "./member-flags.ts";
 import { memberLog } from "./member-log.ts";
-import { memberHttpSources } from "../main/member-probes.ts";
-import { MemberRun, type MemberStep } from "../main/member-run.ts";
-import { identityAnswer } from "../main/member-standing.ts";
+import { memberHttpSources } from "../main/pod/member-probes.ts";
+import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
+import { identityAnswer } from "../main/pod/phase.ts";
 import { onShutdownSignal } from "../main/signals.ts";
-import { tlsOf } from "../main/tls.ts";
+import { tlsOf } from "../main/listeners/tls.ts";
 import { tracerOf } from "../main/tracer-of.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 

@@ -14,7 +14,7 @@ import {
 import { bucketKey, META } from "../backend/buckets.ts";
 import type { Store } from "../backend/store.ts";
 import { readUint64 } from "../backend/uint64.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { walExists } from "../wal/wal.ts";
 import { CommandError } from "./command-error.ts";
 import { withStoppedMember } from "./stopped-member.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { Store } from "../backend/store.ts";
-import { openLeveldownStore } from "../host/leveldown-store.ts";
+import { openLeveldownStore } from "../host/leveldb/leveldown-store.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { checkFormat, dataFolder, newestStoreFolder, type DataFolder } from "../volume/data-folder.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../volume/etcd-guard.ts";
 import { DiskError } from "../ports/disk-error.ts";

@@ -1,7 +1,7 @@
 import type { Index } from "../base/ids.ts";
 import type { MinorVersion } from "../base/minor-version.ts";
 import { newerOf, versionNeeded } from "../cluster/entry-version.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { readWal } from "../wal/wal-contents.ts";
 
 /** The newest release that an entry after the last snapshot needs, as far as that is newer than 3.5. */

@@ -3,7 +3,7 @@ import { Client } from "../client/client.ts";
 import type { CallOptions } from "../client/calls.ts";
 import type { ClientTls } from "../client/client-tls.ts";
 import type { RegistryDiscovery, RegistryTls } from "../config/discovery.ts";
-import { trustSystemAuthorities } from "../host/system-authorities.ts";
+import { trustSystemAuthorities } from "../host/x509/system-authorities.ts";
 import type { Registry } from "./join-registry.ts";
 import type { RegisteredMember } from "./discovery-registry.ts";
 

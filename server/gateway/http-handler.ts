@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/health-checks.ts";
+import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/admin/health-checks.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import type { HttpHandler } from "./access-control.ts";
 

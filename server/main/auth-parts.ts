@@ -1,7 +1,7 @@
 import type { ServiceAuth } from "../api/services.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import { WorkerPasswordHasher } from "../host/password-hasher.ts";
+import { WorkerPasswordHasher } from "../host/credentials/password-hasher.ts";
 import type { Logger } from "../ports/logger.ts";
 
 /** How users prove who they are, as configured. Rejects with the key file that is wrong. */
@@ -22,7 +22,7 @@ async function tokensOf({ authToken }: Config, logger: Logger): Promise<ServiceA
       return { kind: "simple" };
     case "jwt": {
       // With a library that no other start needs.
-      const { JwtSigner } = await import("../host/token-signer.ts");
+      const { JwtSigner } = await import("../host/credentials/token-signer.ts");
       return { kind: "signed", signer: await JwtSigner.open(authToken, nodeClock) };
     }
   }

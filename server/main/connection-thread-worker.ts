@@ -1,7 +1,7 @@
 import { workerData } from "node:worker_threads";
-import { ServerTls } from "../host/tls-files.ts";
+import { ServerTls } from "../host/tls/tls-files.ts";
 import { relayConnections } from "../relay/relay-connections.ts";
-import { logRejection } from "./client-rejections.ts";
+import { logRejection } from "./listeners/client-rejections.ts";
 import type { ConnectionThreadSetup } from "./connection-thread.ts";
 import { enterThread } from "./member-thread.ts";
 

@@ -1,6 +1,6 @@
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import type { Config } from "../config/config.ts";
-import type { TlsFiles } from "../host/tls-files.ts";
+import type { TlsFiles } from "../host/tls/tls-files.ts";
 import { ConnectionThreads } from "../relay/connection-threads.ts";
 import { startThread, type ThreadOwner } from "./member-thread.ts";
 

@@ -1,7 +1,7 @@
-import type { SpareRoom } from "../host/spare-room.ts";
+import type { SpareRoom } from "../host/disk/reserved-space.ts";
 import type { LogParts } from "../node/node-options.ts";
 import type { Log, LogStart } from "../ports/log.ts";
-import type { SmallAnswer } from "./small-http.ts";
+import type { SmallAnswer } from "./pod/small-http.ts";
 
 /** How a member and its peers find each other, and what is known of them; plain values. */
 export interface PeerSettings {

@@ -3,7 +3,7 @@ import { must } from "../base/assert.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import type { SpareRoom } from "../host/spare-room.ts";
+import type { SpareRoom } from "../host/disk/reserved-space.ts";
 import type { Log, LogStart } from "../ports/log.ts";
 import type { LogParts } from "../node/node-options.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
@@ -13,9 +13,9 @@ import { buffersOf, packEntries } from "../threads/packed.ts";
 import { SharedBoard } from "../threads/shared-board.ts";
 import type { LogHome, OpenLog, PeerSettings } from "./log-home.ts";
 import { startThread, type ThreadOwner } from "./member-thread.ts";
-import type { PeerTlsSettings } from "./peer-tls.ts";
+import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
 import { portChannel } from "./port-channel.ts";
-import type { SmallAnswer } from "./small-http.ts";
+import type { SmallAnswer } from "./pod/small-http.ts";
 import type { ProcessCalls, ThreadCalls, ThreadSetup } from "./thread-calls.ts";
 
 export interface LogThreadOptions extends ThreadOwner {

@@ -4,9 +4,9 @@ import type { ProcessGuard } from "../host/process-guard.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { LogHome } from "./log-home.ts";
-import { LogHost } from "./log-host.ts";
+import { LogHost } from "./listeners/peer-server.ts";
 import { LogThread } from "./log-thread.ts";
-import type { PeerTlsSettings } from "./peer-tls.ts";
+import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
 
 export interface LogHomeOptions {
   readonly config: Config;

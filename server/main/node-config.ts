@@ -1,7 +1,7 @@
 import type { Config } from "../config/config.ts";
 import { machineMemoryBytes } from "../host/machine-memory.ts";
 import type { NodeConfig } from "../node/node-options.ts";
-import { callersMs } from "./early-callers.ts";
+import { callersMs } from "./listeners/early-callers.ts";
 
 /** Decoded records kept in memory for reads. */
 const VALUE_CACHE_BYTES = 16 * 1024 * 1024;

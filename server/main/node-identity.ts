@@ -1,4 +1,4 @@
-import type { NodeIdentity } from "../api/observe-identity.ts";
+import type { NodeIdentity } from "../api/telemetry/identity-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { FEATURE_GATE_NAMES, FEATURE_GATES, WHOLE_STAGES } from "../config/feature-gates.ts";
 

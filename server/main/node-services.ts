@@ -1,7 +1,7 @@
 import { hexId } from "../base/ids.ts";
-import { checkHealth, runCheck } from "../api/health-checks.ts";
+import { checkHealth, runCheck } from "../api/admin/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
-import { traceCalls } from "../api/trace-calls.ts";
+import { traceCalls } from "../api/telemetry/trace-calls.ts";
 import type { Config } from "../config/config.ts";
 import type { HttpSources } from "../gateway/http-handler.ts";
 import type { Node } from "../node/node.ts";
@@ -10,7 +10,7 @@ import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Tracer } from "../ports/tracer.ts";
 import type { BoundMethod } from "../rpc/service.ts";
-import { maxMessageBytes } from "./client-port.ts";
+import { maxMessageBytes } from "./listeners/client-port.ts";
 
 /** All gRPC methods of a member. */
 export function nodeMethods(

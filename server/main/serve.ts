@@ -1,16 +1,16 @@
-import { observeNode } from "../api/node-metrics.ts";
-import { observeBugs } from "../api/observe-bugs.ts";
+import { observeNode } from "../api/telemetry/node-metrics.ts";
+import { observeBugs } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import { nodeDisk } from "../host/node-disk.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
 import { notifyReady } from "../host/notify-ready.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import { refuseForeignData } from "../volume/data-survey.ts";
 import { authParts } from "./auth-parts.ts";
-import { ClientHttp } from "./client-http.ts";
-import { ClientPort, maxMessageBytes } from "./client-port.ts";
+import { ClientHttp } from "./listeners/client-http.ts";
+import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
 import { startConnectionThreads } from "./connection-thread.ts";
 import { makeLogHome } from "./make-log-home.ts";
 import { handleFailures } from "./fatal.ts";
@@ -18,7 +18,7 @@ import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts"
 import { nodeIdentity } from "./node-identity.ts";
 import { startFields } from "./start-fields.ts";
 import { dataFolderOf, startMember } from "./start-member.ts";
-import { tlsOf } from "./tls.ts";
+import { tlsOf } from "./listeners/tls.ts";
 import { tracerOf } from "./tracer-of.ts";
 import { onShutdownSignal } from "./signals.ts";
 

@@ -4,8 +4,8 @@ import type { LogStart } from "../ports/log.ts";
 import type { PackedEntries } from "../threads/packed.ts";
 import type { WalHandover } from "../wal/wal.ts";
 import type { PeerSettings } from "./log-home.ts";
-import type { PeerTlsSettings } from "./peer-tls.ts";
-import type { SmallRequest, SmallResponse } from "./small-http.ts";
+import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
+import type { SmallRequest, SmallResponse } from "./pod/small-http.ts";
 
 /** What the log's thread is started with. */
 export interface ThreadSetup {

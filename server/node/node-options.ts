@@ -8,7 +8,7 @@ import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Log, LogClient, LogStart } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
-import type { AutoCompaction } from "../replica/auto-compactor.ts";
+import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
 import type { EarlyCallers, InitialCluster, MemberIdentity } from "../volume/bootstrap.ts";
 import type { DataFolder } from "../volume/data-folder.ts";
 import type { NodeTallies } from "../replica/node-tallies.ts";

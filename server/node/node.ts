@@ -10,23 +10,23 @@ import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { AppliedIndex } from "../replica/applied-index.ts";
-import type { Compactor } from "../replica/compactor.ts";
-import type { Defragmenter } from "../replica/defragmenter.ts";
-import type { Hashing } from "../replica/hashing.ts";
+import type { Compactor } from "../replica/store/compactor.ts";
+import type { Defragmenter } from "../replica/store/defragmenter.ts";
+import type { Hashing } from "../replica/integrity/hashing.ts";
 import type { Leadership } from "../replica/leadership.ts";
 import type { LeaseKeeper } from "../replica/lease-keeper.ts";
 import type { Logins } from "../replica/logins.ts";
-import type { MemberService } from "../replica/member-service.ts";
+import type { MemberService } from "../replica/members/member-service.ts";
 import type { NodeConfig } from "./node-options.ts";
 import type { NodeTallies } from "../replica/node-tallies.ts";
 import type { Asker } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import type { ReadGate } from "../consensus/read-gate.ts";
 import type { Replica } from "../volume/replica.ts";
-import type { SnapshotReader } from "../replica/snapshot-slots.ts";
-import type { SnapshotSource, TakenSnapshot } from "../replica/snapshot-source.ts";
-import type { HeldReads, StoreReader } from "../replica/store-reader.ts";
-import type { WatchHandle, Watchers, WatchSink } from "../replica/watchers.ts";
+import type { SnapshotReader } from "../replica/snapshots/snapshot-slots.ts";
+import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapshot-source.ts";
+import type { HeldReads, StoreReader } from "../replica/store/store-reader.ts";
+import type { WatchHandle, Watchers, WatchSink } from "../replica/store/watchers.ts";
 
 /** Where raft stands, at a glance. */
 export interface RaftStatus {

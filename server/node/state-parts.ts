@@ -1,22 +1,22 @@
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import { AppliedIndex } from "../replica/applied-index.ts";
 import { AnswerRoom } from "../replica/answer-room.ts";
-import { Compactor } from "../replica/compactor.ts";
-import { Defragmenter } from "../replica/defragmenter.ts";
-import { Hashing } from "../replica/hashing.ts";
-import { IndexSaver } from "../replica/index-saver.ts";
-import { LocalSnapshotter } from "../replica/local-snapshotter.ts";
+import { Compactor } from "../replica/store/compactor.ts";
+import { Defragmenter } from "../replica/store/defragmenter.ts";
+import { Hashing } from "../replica/integrity/hashing.ts";
+import { IndexSaver } from "../replica/store/index-saver.ts";
+import { LocalSnapshotter } from "../replica/snapshots/local-snapshotter.ts";
 import type { Log } from "../ports/log.ts";
 import type { NodeConfig, NodeWorld } from "./node-options.ts";
 import { NodeTallies } from "../replica/node-tallies.ts";
-import { Pins } from "../replica/pins.ts";
+import { Pins } from "../replica/store/pins.ts";
 import type { Recovered } from "../volume/recovered.ts";
-import { SnapshotInstaller } from "../replica/snapshot-installer.ts";
-import { SnapshotSource } from "../replica/snapshot-source.ts";
-import { StoreFlusher } from "../replica/store-flusher.ts";
-import { StoreReader } from "../replica/store-reader.ts";
+import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
+import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
+import { StoreFlusher } from "../replica/store/store-flusher.ts";
+import { StoreReader } from "../replica/store/store-reader.ts";
 import { Turns } from "../replica/turns.ts";
-import { Watchers } from "../replica/watchers.ts";
+import { Watchers } from "../replica/store/watchers.ts";
 
 /** The parts around the store: they know nothing of clients and peers. */
 export interface StateParts {

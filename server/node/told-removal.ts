@@ -1,6 +1,6 @@
 import type { NodeId } from "../base/ids.ts";
 import type { LogClient } from "../ports/log.ts";
-import { LostDiskError } from "../replica/lost-disk-error.ts";
+import { LostDiskError } from "../replica/integrity/lost-disk-error.ts";
 import type { RemovalMark } from "../volume/removal-mark.ts";
 
 export interface ToldRemovalOptions {

@@ -16,8 +16,8 @@ import { NodeTallies } from "./node-tallies.ts";
 import { nextTurn } from "../ports/pause.ts";
 import type { Proposals } from "./proposals.ts";
 import type { Replica } from "../volume/replica.ts";
-import type { StoreFlusher } from "./store-flusher.ts";
-import type { StoreReader } from "./store-reader.ts";
+import type { StoreFlusher } from "./store/store-flusher.ts";
+import type { StoreReader } from "./store/store-reader.ts";
 
 /** Applying gives the event loop back after this long: heartbeats and answers must not wait for a long batch. */
 const SLICE_MS = 4;

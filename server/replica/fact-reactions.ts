@@ -4,7 +4,7 @@ import type { Fact } from "../apply/outcome.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
-import type { Compactor } from "./compactor.ts";
+import type { Compactor } from "./store/compactor.ts";
 import type { Logins } from "./logins.ts";
 import type { Command } from "./command.ts";
 

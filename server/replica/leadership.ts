@@ -1,5 +1,5 @@
 import { NO_NODE, type NodeId } from "../base/ids.ts";
-import type { Awareness } from "../consensus/awareness.ts";
+import type { Awareness } from "../consensus/pause-detector.ts";
 import type { Asker } from "./proposals.ts";
 
 /** For tests: nothing was missed. */

@@ -4,10 +4,10 @@ import { KVORUM_VERSION } from "../base/versions.ts";
 import type { RemoteMember } from "../ports/network.ts";
 import type { PeerQuestions } from "../ports/peer-handlers.ts";
 import type { Replica } from "../volume/replica.ts";
-import type { EntryJury } from "./entry-jury.ts";
-import type { Hashing } from "./hashing.ts";
+import type { EntryJury } from "./integrity/apply-failure-check.ts";
+import type { Hashing } from "./integrity/hashing.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
-import type { MemberChanges } from "./member-changes.ts";
+import type { MemberChanges } from "./members/member-changes.ts";
 
 export interface PeerQuestionsOptions {
   readonly replica: Replica;

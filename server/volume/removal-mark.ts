@@ -25,7 +25,7 @@ export interface RemovalMarkOptions {
  * What a member leaves in its data dir when others say that its cluster has gone on without it, from the moment when it has to ask itself
  * whether that is so. Its own log does not say it: after a blackout the members that have heard it might start first, be a majority of what
  * they remember, and go on with a second history under the same cluster id. What a start does that finds the mark is in
- * `consensus/abstention`. Who was wrong is remembered too (`consensus/removal-claims`).
+ * `consensus/election-hold`. Who was wrong is remembered too (`consensus/removal-claims`).
  */
 export class RemovalMark {
   readonly #options: RemovalMarkOptions;

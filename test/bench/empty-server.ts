@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { GrpcServer } from "../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../server/grpc/shared-listener.ts";
 import { ProcessGuard } from "../../server/host/process-guard.ts";
-import { tuneCollector } from "../../server/host/tune-collector.ts";
+import { tuneCollector } from "../../server/host/v8/tune-collector.ts";
 import { jsonLogger } from "../../server/observability/json-logger.ts";
 import {
   KV,

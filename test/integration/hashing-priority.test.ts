@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { getPriority } from "node:os";
 import { expect, test } from "vitest";
-import { WorkerPasswordHasher } from "../../server/host/password-hasher.ts";
+import { WorkerPasswordHasher } from "../../server/host/credentials/password-hasher.ts";
 
 // With a lower priority a login takes seconds on a busy host. test/integration/login-time.ts measures that beside etcd.
 test("passwords are hashed at the priority of the process", async () => {

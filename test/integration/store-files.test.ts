@@ -1,12 +1,12 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { openFilesIn } from "../support/open-files.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 
 // Files are held only on a disk with room to spare, which the one that runs this need not be.
-vi.mock("../../server/host/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
+vi.mock("../../server/host/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
 
 const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
   prototype: { _write(options: unknown, done: (error: Error) => void): void };

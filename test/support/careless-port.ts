@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import { ServerTls, type TlsFiles } from "../../server/host/tls-files.ts";
+import { ServerTls, type TlsFiles } from "../../server/host/tls/tls-files.ts";
 import { silentLogger } from "./peer-member.ts";
 
 /** A TLS port whose owner ignores errors. `ends` holds the first error of each connection that was closed. */

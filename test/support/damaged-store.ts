@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { bucketRange } from "../../server/backend/buckets.ts";
-import { openLeveldownStore } from "../../server/host/leveldown-store.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
 const SLICE_BYTES = 1 << 20;
 

@@ -1,5 +1,5 @@
 import type { JobWorld } from "../../operator/backup/job-world.ts";
-import { nodeDisk } from "../../server/host/node-disk.ts";
+import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 
 /** A world for the work of a Job: the real disk with endless room, a clock that goes a second a look, no waiting. */
 export function testWorld(overrides: Partial<JobWorld> = {}): JobWorld & { readonly lines: readonly string[] } {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import type { IdentityAnswer } from "../../server/main/member-standing.ts";
-import type { MemberStep } from "../../server/main/member-run.ts";
+import type { IdentityAnswer } from "../../server/main/pod/phase.ts";
+import type { MemberStep } from "../../server/main/pod/member-run.ts";
 import { ClusterMember } from "./cluster.ts";
 import { freePorts } from "./free-ports.ts";
 import { waitUntil } from "./wait-until.ts";

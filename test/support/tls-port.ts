@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { TlsOptions, TLSSocket } from "node:tls";
 import { onTestFinished } from "vitest";
 import { SharedListener } from "../../server/grpc/shared-listener.ts";
-import { ServerTls, type TlsConnect, type TlsFiles } from "../../server/host/tls-files.ts";
+import { ServerTls, type TlsConnect, type TlsFiles } from "../../server/host/tls/tls-files.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "./peer-member.ts";
 import { strictGuard } from "./strict-guard.ts";

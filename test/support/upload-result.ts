@@ -1,4 +1,4 @@
-import type { StoredBackup } from "../../operator/plan/backup-status.ts";
+import type { StoredBackup } from "../../operator/plan/backup/backup-status.ts";
 
 /** What differs from one upload to the other. */
 type Told = Pick<

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { AUTHORITY_MS, DAY_MS } from "../../../operator/plan/certificate-life.ts";
+import { AUTHORITY_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
 import { copyOf, isCopyOf } from "../../../operator/certificates/given-authority.ts";
 import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
-import { issueCertificate, type IssuedCertificate } from "../../../server/host/issue-certificate.ts";
+import { issueCertificate, type IssuedCertificate } from "../../../server/host/x509/issue-certificate.ts";
 import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { mountedSecret } from "../../support/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/secured-member.ts";

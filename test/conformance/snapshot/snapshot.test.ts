@@ -1,7 +1,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
 import type { RowSlices } from "../../../server/snapshot/database-stream.ts";
 import { etcdBinary, run, startEtcd } from "../../support/etcd-binaries.ts";

@@ -1,5 +1,5 @@
 import { readFileSync, writeSync } from "node:fs";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { ETCD_BUCKETS, metaRows, putRow } from "../../support/snapshot-rows.ts";
 import { appendTrailer, writeDatabase } from "../../support/write-database.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readSnapshotMarkers, readWal } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
 import { run, startEtcd } from "../../support/etcd-binaries.ts";

@@ -3,7 +3,7 @@ import { connect } from "node:tls";
 import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
 import { IN_OFFICE_SINCE, secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { CERTIFICATE_MS, DAY_MS } from "../../../operator/plan/certificate-life.ts";
+import { CERTIFICATE_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
 import { clusterCertificates } from "../../../operator/resources/cluster-certificates.ts";
 import { memberSecretName } from "../../../operator/types/names.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeClock } from "../../../server/host/node-clock.ts";
-import { selfSigned } from "../../../server/host/self-signed.ts";
+import { selfSigned } from "../../../server/host/x509/self-signed.ts";
 import { carelessPort } from "../../support/careless-port.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";

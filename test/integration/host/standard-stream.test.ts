@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { LogFile } from "../../../server/host/log-file.ts";
+import { LogFile } from "../../../server/host/disk/log-file.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 const LOG_TWICE = `

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { takeBackup } from "../../../operator/backup/take-backup.ts";
 import { VolumeStore } from "../../../operator/backup/volume-store.ts";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { testWorld } from "../../support/job-world.ts";

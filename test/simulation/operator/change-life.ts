@@ -1,4 +1,4 @@
-import type { ReplacingStep } from "../../../operator/controllers/change-life.ts";
+import type { ReplacingStep } from "../../../operator/controllers/cluster/steps/restore-in-place.ts";
 import { lifeOf } from "./raft-model.ts";
 import { RECOVERED_LIFE, wantVolumes } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";

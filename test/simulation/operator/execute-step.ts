@@ -1,7 +1,7 @@
-import type { Decision } from "../../../operator/plan/decision.ts";
-import { refusalKey } from "../../../operator/plan/held-back.ts";
-import { serves } from "../../../operator/plan/quorum.ts";
-import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/step.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
+import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
+import { serves } from "../../../operator/plan/cluster/quorum.ts";
+import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
 import { changeLife, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";

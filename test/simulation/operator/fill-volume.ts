@@ -1,4 +1,4 @@
-import type { FillingStep } from "../../../operator/controllers/fill-seed.ts";
+import type { FillingStep } from "../../../operator/controllers/cluster/steps/restore-seed-volume.ts";
 import { lifeOf } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";

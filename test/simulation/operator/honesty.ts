@@ -1,6 +1,6 @@
-import { clusterConditions } from "../../../operator/plan/cluster-conditions.ts";
-import type { Decision } from "../../../operator/plan/decision.ts";
-import type { Observation } from "../../../operator/plan/observation.ts";
+import { clusterConditions } from "../../../operator/plan/cluster/status/cluster-conditions.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
+import type { Observation } from "../../../operator/plan/cluster/observation.ts";
 import { mustHold } from "./violation.ts";
 import type { World } from "./world.ts";
 

@@ -1,5 +1,5 @@
-import type { Decision } from "../../../operator/plan/decision.ts";
-import type { Observation } from "../../../operator/plan/observation.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
+import type { Observation } from "../../../operator/plan/cluster/observation.ts";
 import { nextHappening } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
 import { endFaults, passTime } from "./faults.ts";

@@ -1,4 +1,4 @@
-import type { Filling, Replacement } from "../../../operator/plan/observation.ts";
+import type { Filling, Replacement } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /** How far the first volume is with the backup, as long as a restore in place has not led to a cluster. */

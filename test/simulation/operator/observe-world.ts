@@ -1,4 +1,4 @@
-import type { Observation, Pod, Process } from "../../../operator/plan/observation.ts";
+import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
 import { observedFilling, observedReplacement } from "./observe-restore.ts";
 import { inLife, isAlive, isPrepared, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";

@@ -1,7 +1,7 @@
-import { act, operation, wait } from "../../../operator/plan/decide.ts";
-import type { Decision } from "../../../operator/plan/decision.ts";
-import { isHealthy, podAt } from "../../../operator/plan/member-pod.ts";
-import type { Observation } from "../../../operator/plan/observation.ts";
+import { act, operation, wait } from "../../../operator/plan/cluster/decide.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
+import { isHealthy, podAt } from "../../../operator/plan/cluster/member-pod.ts";
+import type { Observation } from "../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../operator/plan/plan.ts";
 
 /** A planner with a bug that somebody could write, and what the explorer has to say about it. */

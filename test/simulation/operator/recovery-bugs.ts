@@ -1,4 +1,4 @@
-import type { Observation, Recovery, SurvivorBackup } from "../../../operator/plan/observation.ts";
+import type { Observation, Recovery, SurvivorBackup } from "../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../operator/plan/plan.ts";
 import type { PlantedBug } from "./planted-bugs.ts";
 

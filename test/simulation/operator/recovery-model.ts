@@ -1,4 +1,4 @@
-import type { Recovery } from "../../../operator/plan/observation.ts";
+import type { Recovery } from "../../../operator/plan/cluster/observation.ts";
 import type { Happening } from "./environment.ts";
 import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";

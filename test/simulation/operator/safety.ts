@@ -1,5 +1,5 @@
-import type { Decision } from "../../../operator/plan/decision.ts";
-import type { Step } from "../../../operator/plan/step.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
+import type { Step } from "../../../operator/plan/cluster/step.ts";
 import { judgeFormerData, judgeLives } from "./judge-lives.ts";
 import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, lifeOf } from "./raft-model.ts";

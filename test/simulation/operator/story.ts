@@ -1,4 +1,4 @@
-import type { Decision } from "../../../operator/plan/decision.ts";
+import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { plan } from "../../../operator/plan/plan.ts";
 import { nextHappening } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";

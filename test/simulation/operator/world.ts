@@ -1,4 +1,4 @@
-import type { Operation } from "../../../operator/plan/operation.ts";
+import type { Operation } from "../../../operator/plan/cluster/operation.ts";
 import type { MemberStep } from "./raft-model.ts";
 
 /** Good templates run; a pod of the bad one never comes up. */

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { ServerTls } from "../../../server/host/tls-files.ts";
+import { ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { TestAuthority, type CertificateFiles } from "../../support/certificates.ts";
 import { checkHealth, serveHealth } from "../../support/health-server.ts";
 import { silentLogger } from "../../support/peer-member.ts";

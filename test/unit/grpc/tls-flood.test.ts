@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
-import { ServerTls } from "../../../server/host/tls-files.ts";
+import { ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { strictGuard } from "../../support/strict-guard.ts";

@@ -1,7 +1,7 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { clientTls, type TlsFiles } from "../../../server/host/tls-files.ts";
+import { clientTls, type TlsFiles } from "../../../server/host/tls/tls-files.ts";
 import { RSA, TestAuthority } from "../../support/certificates.ts";
 import { silentLogger } from "../../support/peer-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";

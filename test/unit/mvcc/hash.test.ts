@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { BUCKETS, bucketKey, type Bucket } from "../../../server/backend/buckets.ts";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { readDatabase } from "../../../server/snapshot/snapshot-file.ts";
 import { goldenFile, goldenPath } from "../../support/golden.ts";
 import { gather } from "../../support/snapshot-rows.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { drainDatabase } from "../../../server/snapshot/drain-database.ts";
 import { readDatabase, type SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import { goldenFile } from "../../support/golden.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { hasTrailer, readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { parseServerUrls } from "../../../server/config/server-url.ts";
-import { clientTls, ServerTls } from "../../../server/host/tls-files.ts";
-import { PeerPort } from "../../../server/main/peer-port.ts";
+import { clientTls, ServerTls } from "../../../server/host/tls/tls-files.ts";
+import { PeerPort } from "../../../server/main/listeners/peer-port.ts";
 import type { PeerSecurity } from "../../../server/transport/dial-schemes.ts";
 import { PeerClient } from "../../../server/transport/peer-client.ts";
 import { TestAuthority } from "../../support/certificates.ts";

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 import { dataFolder } from "../../../server/volume/data-folder.ts";
 import { discardReplaced, finishReplacement, replaceData } from "../../../server/volume/replacement.ts";

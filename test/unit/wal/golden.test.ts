@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { decodeEntryRequest } from "../../../server/proto/nested-requests.ts";
 import { EntryType } from "../../../server/proto/raft-message.ts";
 import { readSnapshotMarkers, readWal, type WalItem } from "../../../server/wal/wal-contents.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { Entry, HardState } from "../../../server/proto/raft-message.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { WalError } from "../../../server/wal/wal-error.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import * as order from "../../../../operator/plan/authority-change.ts";
-import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "../../../../operator/plan/certificate-life.ts";
+import * as order from "../../../../operator/plan/tls/ca-rotation.ts";
+import { CERTIFICATE_MS, INTRODUCTION_MS, LATEST_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import { exploreTrust } from "./explore-trust.ts";
 import type { Rules } from "./trust-world.ts";
 

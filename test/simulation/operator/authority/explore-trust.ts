@@ -1,4 +1,4 @@
-import { CERTIFICATE_MS, DELIVERY_MS } from "../../../../operator/plan/certificate-life.ts";
+import { CERTIFICATE_MS, DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import { accepts, events, firstWorld, later, leavesOf, writes, type Rules, type TrustWorld } from "./trust-world.ts";
 
 /** More writes in a row than these never end. */

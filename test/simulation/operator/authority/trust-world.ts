@@ -1,12 +1,12 @@
-import type * as order from "../../../../operator/plan/authority-change.ts";
-import type { Leaf, Office, Signer } from "../../../../operator/plan/authority-change.ts";
+import type * as order from "../../../../operator/plan/tls/ca-rotation.ts";
+import type { Leaf, Office, Signer } from "../../../../operator/plan/tls/ca-rotation.ts";
 import {
   AUTHORITY_MS,
   CERTIFICATE_MS,
   DAY_MS,
   DELIVERY_MS,
   LATEST_MS,
-} from "../../../../operator/plan/certificate-life.ts";
+} from "../../../../operator/plan/tls/certificate-lifetime.ts";
 
 /** The decisions under test. */
 export type Rules = typeof order;

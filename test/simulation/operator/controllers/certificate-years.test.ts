@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
+import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import {
   certificateIn,
   isIssuedBy,
   trustedIn,
   type SecretData,
 } from "../../../../operator/certificates/secret-data.ts";
-import { clusterSample } from "../../../../operator/controllers/cluster-sample.ts";
+import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";

@@ -1,11 +1,11 @@
 import { expect, test, vi } from "vitest";
-import type { latch as latchForReal } from "../../../../operator/controllers/latch.ts";
+import type { latch as latchForReal } from "../../../../operator/controllers/cluster/steps/record-status.ts";
 import type { scheduledBackup as scheduledForReal } from "../../../../operator/resources/requested-backup.ts";
 import { course, killedAtEach } from "./course.ts";
 import { SITUATIONS } from "./situations.ts";
 
 // Nobody would notice either of these, if no operator ever died.
-vi.mock("../../../../operator/controllers/latch.ts", async (original) => {
+vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
   const { latch } = await original<{ latch: typeof latchForReal }>();
   return {
     /** Says of the seed that it has started as soon as it is chosen. */

@@ -1,11 +1,11 @@
 import type { ControllerWorld } from "../../../../operator/controllers/controller-world.ts";
-import { EtcdBackupController } from "../../../../operator/controllers/etcd-backup-controller.ts";
-import { EtcdBackupScheduleController } from "../../../../operator/controllers/etcd-backup-schedule-controller.ts";
-import { EtcdClusterController } from "../../../../operator/controllers/etcd-cluster-controller.ts";
-import { EtcdRestoreController } from "../../../../operator/controllers/etcd-restore-controller.ts";
-import { EtcdUserController } from "../../../../operator/controllers/etcd-user-controller.ts";
+import { EtcdBackupController } from "../../../../operator/controllers/backup/etcd-backup-controller.ts";
+import { EtcdBackupScheduleController } from "../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
+import { EtcdClusterController } from "../../../../operator/controllers/cluster/etcd-cluster-controller.ts";
+import { EtcdRestoreController } from "../../../../operator/controllers/restore/etcd-restore-controller.ts";
+import { EtcdUserController } from "../../../../operator/controllers/user/etcd-user-controller.ts";
 import { Informers } from "../../../../operator/controllers/informers.ts";
-import { StepError } from "../../../../operator/controllers/step-error.ts";
+import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
 import { ReleaseMemory } from "../../../../operator/etcd/release-memory.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";

@@ -2,7 +2,7 @@ import { vi } from "vitest";
 import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
 import { hearFailpoints } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
-import { DAY_MS } from "../../../../operator/plan/certificate-life.ts";
+import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { requireChartRole } from "../../../support/chart-role.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";

@@ -11,7 +11,7 @@ import { takeBackup } from "../../../../operator/backup/take-backup.ts";
 import { verifyBackup } from "../../../../operator/backup/verify-backup.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { snapshotKey } from "../../../../operator/types/backup-layout.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { goldenFile, goldenPath } from "../../../support/golden.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { snapshotMember } from "../../../support/snapshot-member.ts";

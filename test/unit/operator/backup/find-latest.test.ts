@@ -4,7 +4,7 @@ import { sourceOf } from "../../../../operator/backup/object-store.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
 import { manifestKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
 import { formatManifest } from "../../../../operator/types/manifest.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { uploadResult } from "../../../support/upload-result.ts";
 

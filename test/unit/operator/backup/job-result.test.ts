@@ -6,7 +6,7 @@ import { exitCodeOf, failedResult, leaveResult } from "../../../../operator/back
 import { parseJobResult } from "../../../../operator/types/job-result.ts";
 import { StoreError, type StoreFault } from "../../../../operator/backup/object-store.ts";
 import { SnapshotSourceError } from "../../../../operator/etcd/snapshot-source.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { SnapshotError } from "../../../../server/snapshot/snapshot-error.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";

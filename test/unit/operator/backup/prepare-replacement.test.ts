@@ -5,7 +5,7 @@ import type { JobWorld } from "../../../../operator/backup/job-world.ts";
 import { prepareReplacement } from "../../../../operator/backup/prepare-replacement.ts";
 import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../../server/volume/data-folder.ts";
 import type { OwnerFile } from "../../../../server/volume/owner-file.ts";
 import type { Permit } from "../../../../server/volume/permit.ts";

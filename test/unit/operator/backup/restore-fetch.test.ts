@@ -8,7 +8,7 @@ import type { JobWorld } from "../../../../operator/backup/job-world.ts";
 import { StoreError } from "../../../../operator/backup/object-store.ts";
 import { restoreFetch } from "../../../../operator/backup/restore-fetch.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { dataFolder } from "../../../../server/volume/data-folder.ts";
 import { judgeVolume } from "../../../../server/volume/volume.ts";
 import { readVolume } from "../../../../server/volume/volume-files.ts";

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ChangedKeys } from "../../../../operator/backup/changed-keys.ts";
 import { snapshotFacts } from "../../../../operator/backup/snapshot-facts.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { HashKv, KeepSet } from "../../../../server/mvcc/hash.ts";
 import { encodeRecord, encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
 import { encodeRevision } from "../../../../server/backend/revision.ts";

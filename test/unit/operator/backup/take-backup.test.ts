@@ -9,7 +9,7 @@ import type { ObjectStore } from "../../../../operator/backup/object-store.ts";
 import { takeBackup } from "../../../../operator/backup/take-backup.ts";
 import { verifyBackup } from "../../../../operator/backup/verify-backup.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { goldenFile } from "../../../support/golden.ts";
 import { testWorld } from "../../../support/job-world.ts";
 import { snapshotMember as member } from "../../../support/snapshot-member.ts";

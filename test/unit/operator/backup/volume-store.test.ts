@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { sourceOf, type ObjectSource, type StoredObject } from "../../../../operator/backup/object-store.ts";
 import { VolumeStore } from "../../../../operator/backup/volume-store.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { fileMethods } from "../../../../server/ports/file-methods.ts";

@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { openStore, type StoreFlags } from "../../../../operator/backup/open-store.ts";
 import { storeErrorOf } from "../../../../operator/backup/s3-error.ts";
 import { tokenCredentials } from "../../../../operator/backup/token-credentials.ts";
-import { nodeDisk } from "../../../../server/host/node-disk.ts";
+import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
 import { fakeS3 } from "../../../support/fake-s3.ts";
 import { fakeSts } from "../../../support/fake-sts.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../../../operator/certificates/secret-data.ts";
 import { clusterCertificates, type WantedCertificate } from "../../../../operator/resources/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
-import { issueCertificate, type CertificateRequest } from "../../../../server/host/issue-certificate.ts";
+import { issueCertificate, type CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator-objects.ts";
 // After the code that loads what it needs.
 import {

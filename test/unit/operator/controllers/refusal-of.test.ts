@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ForeignObjectError } from "../../../../operator/controllers/foreign-object-error.ts";
 import { refusalOf } from "../../../../operator/controllers/refusal-of.ts";
-import { StepError } from "../../../../operator/controllers/step-error.ts";
+import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
 
 const SCALE = { kind: "ScaleStatefulSet", replicas: 3 } as const;

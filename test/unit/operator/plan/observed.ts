@@ -1,4 +1,11 @@
-import type { Claim, Cluster, Member, Observation, Pod, Process } from "../../../../operator/plan/observation.ts";
+import type {
+  Claim,
+  Cluster,
+  Member,
+  Observation,
+  Pod,
+  Process,
+} from "../../../../operator/plan/cluster/observation.ts";
 import type { RunningMember } from "../../../../operator/types/running-member.ts";
 
 /** The moment of every observation in these tests. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { Observation } from "../../../../operator/plan/observation.ts";
-import type { Operation } from "../../../../operator/plan/operation.ts";
+import type { Observation } from "../../../../operator/plan/cluster/observation.ts";
+import type { Operation } from "../../../../operator/plan/cluster/operation.ts";
 import { plan } from "../../../../operator/plan/plan.ts";
 import { tell } from "../../../simulation/operator/story.ts";
 import { NOW_MS, claim, learnerAt, observed, pod, running, unreachable, voter, waiting } from "./observed.ts";

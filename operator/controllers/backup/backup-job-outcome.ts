@@ -1,0 +1,221 @@
+import type { jobKind } from "../../kube/kinds.ts";
+import type { JobOutcome, JobTrouble } from "../../plan/backup/job-outcome.ts";
+import { needsPerson } from "../../types/job-error-code.ts";
+import {
+  FETCH_CONTAINER,
+  type RESTORE_COMPONENT,
+  type BackupJobPurpose,
+  type SourceJobPurpose,
+} from "../../types/names.ts";
+import { parseJobResult, type JobResult } from "../../types/job-result.ts";
+import type { StoredPod } from "../cluster/cluster-objects.ts";
+
+type ContainerState = NonNullable<NonNullable<StoredPod["status"]>["containerStatuses"]>[number]["state"];
+export type StoredJob = NonNullable<(typeof jobKind)["objects"]>;
+
+/** A Job's end and the last words of its pods come by different watches: so long the words are waited for. */
+const LAST_WORDS_MS = 10_000;
+/** A pod that has not begun after this time (no node, no image, no Secret) is not waited for any longer. */
+const BEGIN_LIMIT_MS = 1_800_000;
+/** What a command ends with that does not know its flags; it leaves no result. */
+const EXIT_USAGE = 2;
+/** What pods say while nothing is the matter with them. */
+const BEGINNING: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
+/** The name of the operator's own container in each kind of Job. A service mesh may inject others, in any position. */
+const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT, true>> = {
+  upload: true,
+  verify: true,
+  delete: true,
+  find: true,
+  check: true,
+  restore: true,
+};
+/** How a ResourceQuota or a LimitRange words its refusal of a pod's requests and limits. */
+const RESOURCE_REFUSAL =
+  /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
+
+/**
+ * How a Job stands, with the sentence of the last pod that failed. A failure that nobody but a person can mend is final at
+ * once, whatever further tries the Job has left. `refusal`: why it can make no pod.
+ */
+export function jobOutcome(
+  job: StoredJob | undefined,
+  pods: readonly StoredPod[],
+  nowMs: number,
+  refusal?: string,
+  beginLimitMs = BEGIN_LIMIT_MS,
+): JobOutcome {
+  if (!job) return { kind: "Missing" };
+  if (job.metadata.deletionTimestamp !== undefined) return { kind: "Terminating" };
+  const tries = pods
+    .filter(({ metadata }) => metadata.ownerReferences?.some(({ uid }) => uid === job.metadata.uid))
+    .map(tryOf)
+    .toSorted((a, b) => a.createdMs - b.createdMs);
+  const complete = conditionOf(job, "Complete");
+  if (complete) return succeeded(tries, complete, nowMs);
+  const besideSidecar = outcomeBesideSidecar(tries, nowMs);
+  if (besideSidecar) return besideSidecar;
+  const failed = conditionOf(job, "Failed");
+  if (failed) return failedOutcome(job, tries, failed, nowMs);
+  const hopeless = tries.find(({ trouble }) => trouble && needsPerson(trouble.reason));
+  if (hopeless?.trouble) return { kind: "Failed", endedMs: nowMs, isOver: false, ...hopeless.trouble };
+  return running(job, tries, nowMs, refusal, beginLimitMs);
+}
+
+interface JobCondition {
+  readonly reason: string;
+  readonly message: string;
+  readonly sinceMs: number;
+}
+
+function conditionOf({ status }: StoredJob, type: string): JobCondition | undefined {
+  const found = status?.conditions?.find((condition) => condition.type === type && condition.status === "True");
+  if (!found) return undefined;
+  const sinceMs = Date.parse(found.lastTransitionTime ?? "");
+  return { reason: found.reason ?? type, message: found.message ?? "", sinceMs: Number.isNaN(sinceMs) ? 0 : sinceMs };
+}
+
+function succeeded(tries: readonly Try[], { sinceMs }: JobCondition, nowMs: number): JobOutcome {
+  const result = tries.findLast((each) => each.result?.ok === true)?.result;
+  return result || nowMs - sinceMs >= LAST_WORDS_MS ? { kind: "Succeeded", result } : { kind: "Running" };
+}
+
+/** Kubernetes neither completes nor retries a Job while a sidecar runs, and it fails a Job whose sidecar fails. */
+function outcomeBesideSidecar(tries: readonly Try[], nowMs: number): JobOutcome | undefined {
+  const done = tries.findLast(({ result, sidecars }) => result?.ok === true && sidecars.length > 0);
+  const held = tries.find(({ heldBy }) => heldBy !== undefined);
+  if (done) return { kind: "Succeeded", result: done.result, ...(held && { isHeldBySidecar: true }) };
+  if (!held) return undefined;
+  if (!held.trouble) return { kind: "Succeeded", result: undefined, isHeldBySidecar: true };
+  const { reason, message } = held.trouble;
+  return {
+    kind: "Failed",
+    endedMs: held.endedMs ?? nowMs,
+    isOver: true,
+    isHeldBySidecar: true,
+    reason,
+    message: `${message} (Kubernetes cannot retry the Job because the sidecar ${held.heldBy ?? ""} keeps its pod running)`,
+  };
+}
+
+function failedOutcome(
+  { metadata: { name }, spec, status }: StoredJob,
+  tries: readonly Try[],
+  { reason, message, sinceMs }: JobCondition,
+  nowMs: number,
+): JobOutcome {
+  const last = tries.findLast(({ trouble }) => trouble !== undefined)?.trouble;
+  if (!last && nowMs - sinceMs < LAST_WORDS_MS) return { kind: "Running" };
+  const over = { kind: "Failed", endedMs: sinceMs, isOver: true } as const;
+  if (reason === "DeadlineExceeded") {
+    const limit = `the Job ${name} did not end within ${String(spec?.activeDeadlineSeconds ?? 0)} seconds`;
+    return { ...over, reason, message: last ? `${limit}: ${last.message}` : limit };
+  }
+  if (!last) return { ...over, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
+  const count = status?.failed ?? 1;
+  const tried = count > 1 ? ` (tried ${String(count)} times)` : "";
+  return { ...over, reason: last.reason, message: `${last.message}${tried}` };
+}
+
+function running(
+  { metadata }: StoredJob,
+  tries: readonly Try[],
+  nowMs: number,
+  refusal: string | undefined,
+  beginLimitMs: number,
+): JobOutcome {
+  const refused = refusal === undefined ? undefined : refusedPod(metadata.name, refusal);
+  const trouble = tries.findLast((each) => each.trouble !== undefined)?.trouble ?? refused;
+  const createdMs = Date.parse(metadata.creationTimestamp ?? "");
+  const hasBegun = tries.some((each) => each.hasBegun);
+  if (!hasBegun && nowMs - createdMs >= beginLimitMs) {
+    const waited = `no pod of the Job ${metadata.name} could begin within ${String(beginLimitMs / 60_000)} minutes`;
+    const message = trouble ? `${waited}: ${trouble.message}` : waited;
+    const reason = trouble?.reason ?? "JobNotStarted";
+    return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
+  }
+  return { kind: "Running", ...(trouble && { trouble }) };
+}
+
+function refusedPod(job: string, refusal: string): JobTrouble {
+  const remedy = RESOURCE_REFUSAL.test(refusal)
+    ? `. Set spec.jobs.resources in the EtcdBackupStore, then delete the Job ${job} so that the operator creates it again`
+    : "";
+  return { reason: "FailedCreate", message: `the Job ${job} can make no pod: ${refusal}${remedy}` };
+}
+
+/** One pod of a Job. */
+interface Try {
+  readonly createdMs: number;
+  readonly hasBegun: boolean;
+  readonly result: JobResult | undefined;
+  readonly trouble: JobTrouble | undefined;
+  readonly endedMs: number | undefined;
+  /** Names of the injected containers. Kubernetes itself stops native sidecars, which are init containers. */
+  readonly sidecars: readonly string[];
+  /** The sidecar that keeps the pod running after the work has ended. */
+  readonly heldBy: string | undefined;
+}
+
+function tryOf(pod: StoredPod): Try {
+  const state = stateOf(pod);
+  const result = parseJobResult(state?.terminated?.message);
+  const sidecars = pod.status?.containerStatuses?.filter(({ name }) => !Object.hasOwn(WORK_CONTAINERS, name)) ?? [];
+  const finishedAt = state?.terminated?.finishedAt;
+  const isOverUndisturbed = state?.terminated !== undefined && !isDisrupted(pod);
+  return {
+    endedMs: finishedAt ? new Date(finishedAt).getTime() : undefined,
+    sidecars: sidecars.map(({ name }) => name),
+    heldBy: isOverUndisturbed ? sidecars.find((each) => each.state?.running !== undefined)?.name : undefined,
+    createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
+    hasBegun: state?.running !== undefined || state?.terminated !== undefined,
+    result,
+    trouble: result ? (result.ok ? undefined : troubleOf(result.error)) : podTrouble(pod),
+  };
+}
+
+/** Kubernetes is stopping the whole pod, and the Job will create another. */
+function isDisrupted({ metadata, status }: StoredPod): boolean {
+  const isTarget = status?.conditions?.some((each) => each.type === "DisruptionTarget" && each.status === "True");
+  return metadata.deletionTimestamp !== undefined || isTarget === true;
+}
+
+function troubleOf({ code, message }: { readonly code: string; readonly message: string }): JobTrouble {
+  return { reason: code, message };
+}
+
+/** Of the container that does the work. In a restore that is first the one that fetches, until it has ended well. */
+function stateOf({ status }: StoredPod): ContainerState | undefined {
+  const fetch = status?.initContainerStatuses?.find(({ name }) => name === FETCH_CONTAINER)?.state;
+  if (fetch && fetch.terminated?.exitCode !== 0) return fetch;
+  return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;
+}
+
+/** What is the matter with a pod that did not say so itself. */
+function podTrouble(pod: StoredPod): JobTrouble | undefined {
+  const { metadata, status } = pod;
+  const { name } = metadata;
+  const { terminated, waiting } = stateOf(pod) ?? {};
+  if (status?.phase === "Failed" && status.reason !== undefined) {
+    return { reason: status.reason, message: `the pod ${name}: ${status.message ?? status.reason}` };
+  }
+  if (terminated && terminated.exitCode !== 0) {
+    const reason = terminated.reason ?? "Error";
+    const lines = terminated.message?.trimEnd().split("\n") ?? [];
+    const words = lines.findLast((line) => line.startsWith("Error: ")) ?? lines.at(-1) ?? "";
+    const end = `the pod ${name} ended with ${reason} (exit code ${String(terminated.exitCode)})`;
+    const message = words === "" ? end : `${end}: ${words}`;
+    return { reason: terminated.exitCode === EXIT_USAGE ? "InvalidArguments" : reason, message };
+  }
+  if (waiting?.reason !== undefined && !BEGINNING.has(waiting.reason)) {
+    return { reason: waiting.reason, message: `the pod ${name} cannot begin: ${waiting.message ?? waiting.reason}` };
+  }
+  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  if (scheduled?.status === "False") {
+    return {
+      reason: scheduled.reason ?? "Unschedulable",
+      message: `the pod ${name} finds no node: ${scheduled.message ?? ""}`,
+    };
+  }
+  return undefined;
+}

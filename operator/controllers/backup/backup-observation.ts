@@ -1,0 +1,105 @@
+import { jobKind } from "../../kube/kinds.ts";
+import { keyOf, keyText } from "../../kube/object-key.ts";
+import type { DeletionObservation } from "../../plan/backup/backup-deletion.ts";
+import { backupSource } from "../../plan/backup/backup-source.ts";
+import type { BackupObservation } from "../../plan/backup/backup-step.ts";
+import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
+import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source.ts";
+import type { EtcdBackupStore } from "../../types/etcd-backup-store.ts";
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
+import { BY_BACKUP } from "./backup-indexes.ts";
+import type { StoredJob } from "./backup-job-outcome.ts";
+import { clusterObjects } from "../cluster/cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { observeJob } from "../observe-job.ts";
+import { isOwnerless } from "../own-object.ts";
+
+/** A cluster is down while its volumes are read. Kubernetes takes six minutes to take a volume from a node that is gone. */
+const VOLUME_BEGIN_LIMIT_MS = 600_000;
+
+type Caches = Pick<ControllerWorld, "informers">;
+type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
+
+/** Everything that a decision about a backup rests on, from the caches. */
+export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
+  const { clusterRef, member, fromVolume } = backup.spec;
+  const { name } = clusterRef;
+  const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
+  const store = storeOf(world, backup);
+  return {
+    nowMs: world.clock.unixMs(),
+    backup,
+    source:
+      fromVolume === true
+        ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
+        : backupSource(name, cluster, member),
+    hasStore: store !== undefined,
+    isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
+    upload: await outcomeOf(world, backup, "upload"),
+  };
+}
+
+function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, member: string): MemberVolume {
+  if (!cluster) return { member, claim: undefined, hasPod: false };
+  const { pods, claims } = clusterObjects(informers, cluster);
+  const ordinal = ordinalOfPod(cluster.metadata.name, member);
+  const { metadata } = claims.find((each) => each.ordinal === ordinal)?.claim ?? {};
+  const isOurs = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
+  const claim = isOurs && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
+  return { member, claim, hasPod: pods.some((each) => each.ordinal === ordinal) };
+}
+
+/** Everything that a decision about the deletion of a backup rests on. */
+export async function observeDeletion(world: Looking, backup: EtcdBackup): Promise<DeletionObservation> {
+  const upload = backupJobName(backup.metadata.name, "upload");
+  return {
+    nowMs: world.clock.unixMs(),
+    backup,
+    hasStore: storeOf(world, backup) !== undefined,
+    isOrphaning: await isOrphaning(world, backup),
+    upload: await outcomeOf(world, backup, "upload"),
+    uploads: world.informers.pods
+      .byIndex(BY_BACKUP, keyOf(backup))
+      .some(
+        ({ metadata, status }) =>
+          metadata.ownerReferences?.some(({ kind, name }) => kind === "Job" && name === upload) &&
+          status?.phase !== "Succeeded" &&
+          status?.phase !== "Failed",
+      ),
+    deletion: await outcomeOf(world, backup, "delete"),
+  };
+}
+
+/** Kubernetes may have removed its finalizer already. Then only an upload Job without an owner shows it. */
+async function isOrphaning({ client, informers }: Looking, { metadata, spec }: EtcdBackup): Promise<boolean> {
+  if (metadata.finalizers?.includes(FINALIZERS.orphan) === true) return true;
+  const place = { namespace: metadata.namespace, name: backupJobName(metadata.name, "upload") };
+  // The cache may still show the owner.
+  const job = informers.jobs.get(keyText(place)) && (await client.find(jobKind, place));
+  return job !== undefined && isOwnerless(spec.clusterRef.name, job);
+}
+
+/** The store that a backup goes to. */
+export function storeOf({ informers }: Caches, { metadata, spec }: EtcdBackup): EtcdBackupStore | undefined {
+  return informers.stores.get(keyText({ namespace: metadata.namespace, name: spec.storeRef.name }));
+}
+
+/** A Job of this very backup; one of an earlier backup of that name is about to be collected, and none of its. */
+export function jobOf({ informers }: Caches, backup: EtcdBackup, purpose: BackupJobPurpose): StoredJob | undefined {
+  const { name, namespace } = backup.metadata;
+  const job = informers.jobs.get(keyText({ namespace, name: backupJobName(name, purpose) }));
+  return job && isJobOf(job, backup) ? job : undefined;
+}
+
+/** Whether a Job belongs to that backup. */
+export function isJobOf(job: StoredJob, { metadata: { uid } }: EtcdBackup): boolean {
+  return job.metadata.ownerReferences?.some((owner) => owner.uid === uid) ?? false;
+}
+
+function outcomeOf(world: Looking, backup: EtcdBackup, purpose: BackupJobPurpose): Promise<JobOutcome> {
+  const pods = world.informers.pods.byIndex(BY_BACKUP, keyOf(backup));
+  const isOnVolume = purpose === "upload" && backup.spec.fromVolume === true;
+  return observeJob(world, jobOf(world, backup, purpose), pods, isOnVolume ? VOLUME_BEGIN_LIMIT_MS : undefined);
+}

@@ -1,0 +1,80 @@
+import { keyOf, keyText } from "../../kube/object-key.ts";
+import { lookFromMs } from "../../plan/backup/backup-schedule.ts";
+import { endedBackup, outcomeOf } from "../../plan/backup/ended-backup.ts";
+import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import { ANNOTATIONS } from "../../types/names.ts";
+import { BY_BACKUP, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { scheduleTimes } from "./schedule-times.ts";
+
+/** Looks at a schedule, the times that have come and the backups that it has made, from the caches. */
+export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSchedule): ObservedSchedule {
+  const { informers, clock } = world;
+  const nowMs = clock.unixMs();
+  // Those of another cluster are of the time before somebody changed the schedule, and none of its business now.
+  const backups = informers.backups
+    .byIndex(BY_SCHEDULE, keyOf(schedule))
+    .filter(({ spec }) => spec.clusterRef.name === schedule.spec.clusterRef.name)
+    .toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
+  const { spec, status } = schedule;
+  const isImmediate =
+    spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
+  return {
+    nowMs,
+    schedule,
+    times: spec.suspend ? undefined : timesOf(schedule, isImmediate, nowMs),
+    isImmediate,
+    begunMs: backups.flatMap(scheduledForMs),
+    active: backups
+      .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
+      .map(({ metadata }) => metadata.name),
+    ended: backups.flatMap((backup) => endedBackup(backup, isInUse(world, backup)) ?? []),
+    backups,
+    obstacle: obstacleOf(world, schedule),
+  };
+}
+
+function timesOf({ metadata, spec, status }: EtcdBackupSchedule, isImmediate: boolean, nowMs: number): ScheduleTimes {
+  const createdMs = Date.parse(metadata.creationTimestamp ?? "");
+  const seen =
+    status === undefined ? "Never" : status.observedGeneration === metadata.generation ? "Current" : "Before";
+  const nextMs = status?.nextScheduleTime === undefined ? undefined : Date.parse(status.nextScheduleTime);
+  const times = scheduleTimes(spec, lookFromMs({ nowMs, createdMs, seen, nextMs }), nowMs);
+  if (times.kind === "Invalid" || !isImmediate) return times;
+  // Named by when the schedule was made: whoever sees it first, it is one backup.
+  return { ...times, dueMs: [createdMs, ...times.dueMs] };
+}
+
+function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
+  const text = metadata.annotations?.[ANNOTATIONS.scheduledFor];
+  const time = Date.parse(text ?? "");
+  return Number.isNaN(time) ? [] : [time];
+}
+
+/** A restore reads it until it is over. */
+function isInUse({ informers }: ControllerWorld, backup: EtcdBackup): boolean {
+  const { metadata, spec, status } = backup;
+  const store = keyText({ namespace: metadata.namespace, name: spec.storeRef.name });
+  const byPlace = informers.restores
+    .byIndex(BY_STORE, store)
+    .filter((restore) => restore.status?.snapshot !== undefined && restore.status.snapshot.key === status?.key);
+  return [...informers.restores.byIndex(BY_BACKUP, keyOf(backup)), ...byPlace].some(
+    (restore) => restore.status?.phase !== "Completed" && restore.status?.phase !== "Failed",
+  );
+}
+
+function obstacleOf(
+  { informers }: ControllerWorld,
+  { metadata: { namespace }, spec }: EtcdBackupSchedule,
+): ObservedSchedule["obstacle"] {
+  const { clusterRef, storeRef } = spec;
+  const cluster = informers.clusters.get(keyText({ namespace, name: clusterRef.name }));
+  if (!cluster || cluster.metadata.deletionTimestamp !== undefined) {
+    const message = `there is no EtcdCluster ${clusterRef.name} in namespace ${namespace}`;
+    return { reason: "ClusterNotFound", message };
+  }
+  if (informers.stores.get(keyText({ namespace, name: storeRef.name }))) return undefined;
+  return { reason: "StoreNotFound", message: `there is no EtcdBackupStore ${storeRef.name} in namespace ${namespace}` };
+}

@@ -1,0 +1,82 @@
+import { hash } from "node:crypto";
+import { keyOf } from "../../kube/object-key.ts";
+import { readRecord, recordPatch, type ClaimRecord } from "../../resources/claim-record.ts";
+import { releaseOf } from "../../resources/etcd-release.ts";
+import type { WantedPart } from "../../resources/wanted-objects.ts";
+import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { certificateSecretName, LABELS } from "../../types/names.ts";
+import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
+import { certificateData } from "../tls/certificate-secret.ts";
+import type { ClusterObjects, StoredClaim } from "./cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+
+type Caches = Pick<ControllerWorld, "informers">;
+type Claims = Pick<ClusterObjects, "claims">;
+
+/** The record that each of the cluster's claims should have. A cluster records nothing until it has data. */
+export function recordParts(
+  world: Caches,
+  cluster: EtcdCluster,
+  objects: Pick<ClusterObjects, "claims" | "statefulSet">,
+  settings: Pick<ClaimRecord, "tlsMode" | "isRestricted">,
+): readonly WantedPart[] {
+  if (cluster.status?.clusterID === undefined) return [];
+  const claims = claimsOf(objects, [cluster.metadata.uid]);
+  const restores = [...readRecord(claims).restores, ...finishedRestores(world, cluster)];
+  const template = objects.statefulSet?.spec?.template;
+  const release = template && releaseOf(template);
+  const record: ClaimRecord = { ...settings, release, authorityDigest: authorityDigest(world, cluster), restores };
+  return claims
+    .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+    .map((claim) => ({ kind: "ClaimRecord", name: claim.metadata.name, patch: recordPatch(record, claim) }));
+}
+
+/** The record on the claims that `spec.bootstrap.adopt` names, including those that are adopted already. */
+export function adoptedRecord({ metadata, spec }: EtcdCluster, objects: Claims): ClaimRecord {
+  return readRecord(claimsOf(objects, [metadata.uid, spec.bootstrap?.adopt]));
+}
+
+/**
+ * What an adoption changes for clients. The claims can tell only until they are adopted, so the notice then stays as it is
+ * until `spec.bootstrap.adopt` is removed.
+ */
+export function adoptionNotice(world: Caches, cluster: EtcdCluster, objects: Claims): string | undefined {
+  const { metadata, spec, status } = cluster;
+  if (spec.bootstrap?.adopt === undefined) return undefined;
+  const left = claimsOf(objects, [spec.bootstrap.adopt]);
+  if (left.length === 0 || status?.clusterID !== undefined) return status?.tls?.notice;
+  const record = readRecord(left);
+  const secret = `Secret ${certificateSecretName(metadata.name, "Connection")}`;
+  if (record.tlsMode === undefined) {
+    const guess = "the claims do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
+    const isGuessed = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
+    return `${isGuessed ? `${guess}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
+  }
+  const digest = authorityDigest(world, cluster);
+  const isReplaced = digest !== undefined && (record.authorityDigest ?? digest) !== digest;
+  return isReplaced && record.tlsMode !== "Disabled"
+    ? `the CA of the deleted cluster is gone: clients need the new ${secret}, or the new Secret of their EtcdUser`
+    : undefined;
+}
+
+function claimsOf({ claims }: Claims, clusterUids: readonly (string | undefined)[]): readonly StoredClaim[] {
+  return claims
+    .map(({ claim }) => claim)
+    .filter(({ metadata }) => clusterUids.includes(metadata.labels?.[LABELS.clusterUid] ?? ""));
+}
+
+/** A restore counts as soon as its data have replaced the former ones for good, even while members still join. */
+function finishedRestores({ informers }: Caches, cluster: EtcdCluster): readonly string[] {
+  const { uid } = cluster.metadata;
+  return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).flatMap(({ metadata, spec, status }) => {
+    const isServed = lifeOf(cluster) === lifeAfter(uid, metadata.uid) && cluster.status?.restoring === undefined;
+    const isCompleted = status?.phase === "Completed" && status.clusterUID === uid;
+    return spec.inPlace && (isServed || isCompleted) ? [metadata.name] : [];
+  });
+}
+
+function authorityDigest(world: Caches, cluster: EtcdCluster): string | undefined {
+  const certificate = certificateData(world, cluster, "Authority")?.["tls.crt"];
+  return certificate === undefined ? undefined : hash("sha256", certificate).slice(0, 16);
+}

@@ -1,0 +1,46 @@
+import { secretText } from "../../certificates/secret-data.ts";
+import type { MemberClients, MemberTls } from "../../etcd/endpoint-clients.ts";
+import { askingWith, type PeerRequest } from "../../etcd/peer-request.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { clientServiceName } from "../../types/names.ts";
+import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+
+/** Clients of a cluster's members: with the operator's certificate, if there is one, for those that take TLS. */
+export function clusterClients(
+  { members, informers }: Pick<ControllerWorld, "members" | "informers">,
+  cluster: EtcdCluster,
+): MemberClients {
+  const tls = operatorIdentity({ informers }, cluster);
+  return tls ? members.with(tls) : members;
+}
+
+/** The way to the peer ports of a cluster's members. */
+export function clusterPeers(
+  { askPeer, informers }: Pick<ControllerWorld, "askPeer" | "informers">,
+  cluster: EtcdCluster,
+): PeerRequest {
+  return askingWith(askPeer, operatorIdentity({ informers }, cluster));
+}
+
+/** One for each state of a Secret, which the caches hold: whoever connects with it keeps what was made of it. */
+const identities = new WeakMap<StoredSecret, MemberTls | undefined>();
+
+function operatorIdentity(world: Pick<ControllerWorld, "informers">, cluster: EtcdCluster): MemberTls | undefined {
+  const secret = certificateSecret(world, cluster, "Operator");
+  if (secret && !identities.has(secret)) identities.set(secret, identityIn(secret, cluster));
+  return secret && identities.get(secret);
+}
+
+function identityIn({ metadata, data }: StoredSecret, cluster: EtcdCluster): MemberTls | undefined {
+  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => secretText(data, name));
+  if (ca === undefined || cert === undefined || key === undefined) return undefined;
+  return {
+    version: `${metadata.uid}/${metadata.resourceVersion}`,
+    ca: Buffer.from(ca),
+    cert: Buffer.from(cert),
+    key: Buffer.from(key),
+    // The operator calls members by their addresses.
+    serverName: clientServiceName(cluster.metadata.name),
+  };
+}

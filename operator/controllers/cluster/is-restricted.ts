@@ -1,0 +1,29 @@
+import { readRecord } from "../../resources/claim-record.ts";
+import { wasFounded } from "../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { memberObjectName } from "../../types/names.ts";
+import type { StoredStatefulSet, ClusterObjects } from "./cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { hasObject } from "./object-names.ts";
+
+/**
+ * Whether a cluster's members are behind a NetworkPolicy if its spec says nothing of it. Those of new clusters are, and whoever has
+ * had a policy keeps it; an upgrade of the operator cuts off no client of an older cluster. The policy itself counts: the status
+ * may have been through an older release, which knows nothing of it.
+ */
+export function isRestricted(
+  { informers }: ControllerWorld,
+  cluster: EtcdCluster,
+  set: StoredStatefulSet | undefined,
+  claims: ClusterObjects["claims"] = [],
+): boolean {
+  const { metadata, status } = cluster;
+  // No cluster is founded beside the claims of a deleted one, so this one will adopt them, and their clients.
+  const kept = claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
+  const isNew = set === undefined && !wasFounded(cluster) && readRecord(kept).isRestricted !== false;
+  return (
+    isNew ||
+    status?.restricted === true ||
+    hasObject(cluster, informers.networkPolicies, memberObjectName(metadata.name))
+  );
+}

@@ -1,0 +1,35 @@
+import type { Informer } from "../../kube/informer.ts";
+import type { KubeObject } from "../../kube/kube-object.ts";
+import { keyText } from "../../kube/object-key.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { memberObjectName } from "../../types/names.ts";
+import type { StoredStatefulSet } from "./cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { ownObject } from "../own-object.ts";
+
+/** What a cluster's ServiceAccount and PodDisruptionBudget are called. */
+export interface ObjectNames {
+  readonly account: string;
+  readonly budget: string;
+}
+
+/** Clusters of earlier releases have both under their own name, and keep them: another account would restart the pods. */
+export function objectNames(
+  { informers }: ControllerWorld,
+  cluster: EtcdCluster,
+  set: StoredStatefulSet | undefined,
+): ObjectNames {
+  const { name } = cluster.metadata;
+  const nameIn = (informer: Pick<Informer<KubeObject>, "get">): string =>
+    hasObject(cluster, informer, name) ? name : memberObjectName(name);
+  return {
+    account: set?.spec?.template.spec?.serviceAccountName ?? nameIn(informers.serviceAccounts),
+    budget: nameIn(informers.disruptionBudgets),
+  };
+}
+
+/** Whether the cluster has an object of that name, of the informer's kind. */
+export function hasObject(cluster: EtcdCluster, informer: Pick<Informer<KubeObject>, "get">, name: string): boolean {
+  const { namespace } = cluster.metadata;
+  return ownObject(cluster, informer.get(keyText({ name, namespace }))) !== undefined;
+}

@@ -1,0 +1,178 @@
+import type { ClusterObject, Latched, Observation, Pod, Process } from "../../../plan/cluster/observation.ts";
+import type { Operation } from "../../../plan/cluster/operation.ts";
+import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
+import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
+import type { Refusal } from "../../../plan/cluster/refusal.ts";
+import type { Step } from "../../../plan/cluster/step.ts";
+import type { WantedPart } from "../../../resources/wanted-objects.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { FINALIZERS } from "../../../types/names.ts";
+import { seedSnapshot } from "../../../types/seed-snapshot.ts";
+import { clusterClients, clusterPeers } from "../cluster-clients.ts";
+import {
+  observedClaim,
+  observedPod,
+  observedStatefulSet,
+  type ClusterObjects,
+  type StoredPod,
+} from "../cluster-objects.ts";
+import { observedPart } from "../owned-objects.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { isRestricted } from "../is-restricted.ts";
+import { leftObjects } from "./orphaned-objects.ts";
+import { lookAtPod, readMembers } from "./probe-members.ts";
+import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
+import { observeClusterDeletion } from "./observe-deletion.ts";
+import { observeFilling } from "./observe-filling.ts";
+import { observeTemplate, observeUpgrade } from "./observe-fleet.ts";
+import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
+import { observeOutside } from "./observe-outside.ts";
+import { observeRecovery } from "./observe-recovery.ts";
+import { observeReplacement } from "./observe-replacement.ts";
+import { observedTls } from "../../tls/observe-tls.ts";
+import { podCreationTrouble } from "./pod-creation-trouble.ts";
+import type { RecentAnswers } from "../../recent-answers.ts";
+import type { RefusalMemory } from "../refusal-memory.ts";
+import type { SilenceMemory } from "../silence-memory.ts";
+import { wantedParts } from "../desired-objects.ts";
+
+/** An observation, and the objects that it was made of. */
+export interface Observed {
+  readonly observation: Observation;
+  readonly objects: ObjectsWithSecrets;
+  /** What the objects beside the pods should be. */
+  readonly parts: readonly WantedPart[];
+}
+
+/** What this operator has seen of clusters before, and nobody else can tell. */
+export interface ObserverMemory {
+  readonly refusals: RefusalMemory;
+  readonly silences: SilenceMemory;
+  readonly authentication: RecentAnswers<AuthAnswer>;
+}
+
+/** Looks at everything that a decision about a cluster rests on: the caches, and each member anew. */
+export async function observeCluster(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  { refusals, silences, authentication }: ObserverMemory,
+): Promise<Observed> {
+  const objects = objectsWithSecrets(world, cluster);
+  const latched = latchedOf(cluster);
+  const clients = clusterClients(world, cluster);
+  const ports = { askPeer: clusterPeers(world, cluster), releases: world.releases, members: clients };
+  const looks = await Promise.all(
+    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await lookAtPod(ports, pod) })),
+  );
+  const members = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
+  const auth = await observeAuth({ ...world, clients, memory: authentication }, cluster, objects, looks);
+  const deletion = await observeClusterDeletion(world, cluster, objects);
+  const filling = await observeFilling(world, cluster);
+  const replacement = observeReplacement(world, cluster);
+  const recovery = observeRecovery(world, cluster, objects);
+  const change = objects.statefulSet && observeTemplate(world, withAuth(cluster, auth), objects.statefulSet, objects);
+  const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
+  const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
+  const nowMs = world.clock.unixMs();
+  const pods = observedPods(cluster, objects, looks, silences, nowMs);
+  const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);
+  const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
+  const outside = observeOutside(world, cluster, objects);
+  const tls = observedTls(world, cluster, objects);
+  const parts = wantedParts(world, cluster, objects, {
+    change,
+    minAvailable,
+    isRestricted: restricted,
+    outside,
+    tlsMode: tls.mode,
+  });
+  const partStates = parts.map((part) => observedPart(world, cluster, part, objects.secrets.layout));
+  const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
+  const observation: Observation = {
+    nowMs,
+    cluster: {
+      name,
+      uid,
+      generation,
+      wanted: cluster.spec.replicas,
+      paused: cluster.spec.paused,
+      held: finalizers.includes(FINALIZERS.cluster),
+      isRestricted: restricted,
+      outside,
+      tls,
+      ...(auth && { auth }),
+      restore: seedSnapshot(cluster) !== undefined,
+      ...(cluster.spec.bootstrap?.adopt !== undefined && { adopt: cluster.spec.bootstrap.adopt }),
+      ...(deletion && { deletion }),
+    },
+    latched,
+    statefulSet: statefulSet && { ...statefulSet, ...(trouble !== undefined && { trouble }) },
+    pods,
+    claims: objects.claims.map(({ ordinal, claim }) => observedClaim(ordinal, claim, cluster)),
+    members,
+    ...(filling && { filling }),
+    ...(replacement && { replacement }),
+    ...(recovery && { recovery }),
+    objects: partStates,
+    leftObjects: leftObjects(world, cluster).map(({ label }) => label),
+    refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
+    ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
+  };
+  return { observation, objects, parts };
+}
+
+/** What a pod's process said when it was asked. */
+interface Look {
+  readonly ordinal: number;
+  readonly pod: StoredPod;
+  readonly process: Process;
+}
+
+function observedPods(
+  cluster: EtcdCluster,
+  { statefulSet }: ClusterObjects,
+  looks: readonly Look[],
+  silences: SilenceMemory,
+  nowMs: number,
+): readonly Pod[] {
+  const silent = looks.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
+  const silence = silences.note(cluster.metadata.uid, silent, nowMs);
+  return looks.map(({ ordinal, pod, process }) => {
+    const silentSinceMs = silence.get(pod.metadata.uid);
+    const seen = observedPod(ordinal, pod, cluster, statefulSet);
+    return { ...seen, ...(silentSinceMs !== undefined && { silentSinceMs }), process };
+  });
+}
+
+/** Whoever takes a wish back has nothing refused any more. */
+function isDone(objects: readonly ClusterObject[], refused: Refusal["key"]): boolean {
+  return objects.some(({ kind, name, state }) => {
+    return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refused;
+  });
+}
+
+function latchedOf({ status }: EtcdCluster): Latched {
+  const { clusterID, seed, operation, quorumLostAt, voters, learners, members } = status ?? {};
+  return {
+    ...(clusterID !== undefined && { clusterId: clusterID }),
+    ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
+    ...(operation && { operation: operationOf(operation) }),
+    ...(quorumLostAt !== undefined && { quorumLostAt }),
+    ...(voters !== undefined && { voters }),
+    ...(learners !== undefined && { learners }),
+    ...(members && { members }),
+  };
+}
+
+function operationOf(written: NonNullable<NonNullable<EtcdCluster["status"]>["operation"]>): Operation {
+  const { type, phase, target, memberID, podUid, startedAt, attempt } = written;
+  return {
+    type,
+    phase: phase as Step["kind"],
+    target,
+    startedMs: Date.parse(startedAt),
+    attempt,
+    ...(memberID !== undefined && { memberId: memberID }),
+    ...(podUid !== undefined && { podUid }),
+  };
+}

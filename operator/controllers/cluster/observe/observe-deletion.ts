@@ -1,0 +1,93 @@
+import { serviceKind, statefulSetKind } from "../../../kube/kinds.ts";
+import { keyText } from "../../../kube/object-key.ts";
+import type { Deletion, DeletionBackup } from "../../../plan/cluster/observation.ts";
+import { findCondition } from "../../../types/condition.ts";
+import type { EtcdBackup } from "../../../types/etcd-backup.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { saysUnreadable } from "../../../types/job-error-code.ts";
+import {
+  comparedBackupName,
+  finalBackupName,
+  FINALIZERS,
+  ordinalOfPod,
+  peerServiceName,
+  statefulSetName,
+} from "../../../types/names.ts";
+import type { ClusterObjects } from "../cluster-objects.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { isOwnerless } from "../../own-object.ts";
+
+/** How a cluster was deleted, and how far its last backup is; undefined unless it is being deleted. */
+export async function observeClusterDeletion(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  { claims }: Pick<ClusterObjects, "claims">,
+): Promise<Deletion | undefined> {
+  const { name, namespace, uid, deletionTimestamp } = cluster.metadata;
+  if (deletionTimestamp === undefined) return undefined;
+  const named = (backupName: string): DeletionBackup | undefined => {
+    const backup = world.informers.backups.get(keyText({ namespace, name: backupName }));
+    return backup && observedBackup(cluster, backup);
+  };
+  const finalBackup = named(finalBackupName(name, uid));
+  return {
+    policy: cluster.spec.deletionPolicy,
+    startedMs: Date.parse(deletionTimestamp),
+    isOrphaning: await isOrphaning(world, cluster),
+    volumeBackups: claims.flatMap(({ ordinal }) => named(comparedBackupName(name, uid, ordinal)) ?? []),
+    ...(finalBackup && { finalBackup }),
+  };
+}
+
+/**
+ * The garbage collector removes the owner references and then its finalizer, possibly before the operator looks. The dependents
+ * are read from the API server, because their caches may be older than that of the cluster.
+ */
+async function isOrphaning({ client }: ControllerWorld, { metadata }: EtcdCluster): Promise<boolean> {
+  const { name, namespace, finalizers = [] } = metadata;
+  if (finalizers.includes(FINALIZERS.orphan)) return true;
+  const dependents = await Promise.all([
+    client.find(statefulSetKind, { namespace, name: statefulSetName(name) }),
+    client.find(serviceKind, { namespace, name: peerServiceName(name) }),
+  ]);
+  return dependents.some((object) => object !== undefined && isOwnerless(name, object));
+}
+
+function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBackup {
+  const { metadata, spec, status } = backup;
+  return {
+    name: metadata.name,
+    ordinal: ordinalOfPod(cluster.metadata.name, spec.member ?? "") ?? -1,
+    createdMs: Date.parse(metadata.creationTimestamp ?? ""),
+    terminating: metadata.deletionTimestamp !== undefined,
+    raftTerm: status?.raftTerm ?? 0,
+    raftIndex: status?.raftIndex ?? 0,
+    message: status?.message ?? "it has not begun",
+    ...stateOf(cluster, backup),
+  };
+}
+
+type State = Pick<DeletionBackup, "state"> & { readonly message?: string };
+
+function stateOf(cluster: EtcdCluster, { spec, status }: EtcdBackup): State {
+  const reason = findCondition(status?.conditions, "Failed")?.reason;
+  if (spec.fromVolume !== true) return { state: "Failed", message: "it was requested while members accepted writes" };
+  switch (status?.phase) {
+    case "Verified":
+      // The store of an early release does not name its cluster.
+      if (status.clusterID !== cluster.status?.clusterID && status.clusterID !== "0")
+        return { state: "Unreadable", message: "the volume holds the data of another cluster" };
+      if (status.raftIndex === undefined)
+        return { state: "Failed", message: "its status has no raftIndex: upgrade the CustomResourceDefinitions" };
+      return { state: status.logTrouble === undefined ? "Whole" : "Unreadable" };
+    case "Failed":
+      if (reason === "VolumeEmpty") return { state: "Empty" };
+      return { state: saysUnreadable(reason) ? "Unreadable" : "Failed" };
+    case "Completed":
+    case "Running":
+      return { state: reason === "FailedCreate" ? "Blocked" : "Pending" };
+    case "Pending":
+    case undefined:
+      return { state: "Blocked" };
+  }
+}

@@ -1,0 +1,46 @@
+import { keyOf, keyText } from "../../../kube/object-key.ts";
+import type { JobOutcome } from "../../../plan/backup/job-outcome.ts";
+import type { Filling } from "../../../plan/cluster/observation.ts";
+import { isOfLife } from "../../../resources/pod-template.ts";
+import { lifeOf } from "../../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { restoreJobName } from "../../../types/names.ts";
+import { seedSnapshot } from "../../../types/seed-snapshot.ts";
+import type { StoredJob } from "../../backup/backup-job-outcome.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { BY_CLUSTER } from "../../informers.ts";
+import { observeJob } from "../../observe-job.ts";
+
+type Caches = Pick<ControllerWorld, "informers">;
+type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
+
+/** How far a cluster that begins with a backup is with it; undefined for any other, and as soon as the cluster has its id. */
+export async function observeFilling(world: Looking, cluster: EtcdCluster): Promise<Filling | undefined> {
+  const snapshot = seedSnapshot(cluster);
+  if (!snapshot) return undefined;
+  const { name } = snapshot.storeRef;
+  return {
+    store: name,
+    hasStore: world.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name })) !== undefined,
+    job: await restoreJobOutcome(world, cluster),
+  };
+}
+
+/**
+ * How the Job stands that fills the volume of a cluster's first member. What one of an earlier restore in place comes to says
+ * nothing of this one: it is over, without a result.
+ */
+export async function restoreJobOutcome(world: Looking, cluster: EtcdCluster): Promise<JobOutcome> {
+  const pods = world.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
+  const job = restoreJobOf(world, cluster);
+  const outcome = await observeJob(world, job, pods);
+  const isEarlier = cluster.status?.restoring && job?.spec && !isOfLife(job.spec.template, lifeOf(cluster));
+  return isEarlier && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
+}
+
+/** That Job, unless it is of an earlier cluster of that name. */
+export function restoreJobOf({ informers }: Caches, { metadata }: EtcdCluster): StoredJob | undefined {
+  const { name, namespace, uid } = metadata;
+  const job = informers.jobs.get(keyText({ namespace, name: restoreJobName(name) }));
+  return job?.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true ? job : undefined;
+}

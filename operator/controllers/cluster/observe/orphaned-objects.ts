@@ -1,0 +1,89 @@
+import { BRIEFLY } from "../../../kube/api-call.ts";
+import { deleteObject } from "../../../kube/delete-object.ts";
+import type { Informer } from "../../../kube/informer.ts";
+import {
+  configMapKind,
+  disruptionBudgetKind,
+  networkPolicyKind,
+  podKind,
+  secretKind,
+  serviceAccountKind,
+  serviceKind,
+  statefulSetKind,
+} from "../../../kube/kinds.ts";
+import type { KubeObject } from "../../../kube/kube-object.ts";
+import { keyOf } from "../../../kube/object-key.ts";
+import type { ResourceKind } from "../../../kube/resource-kind.ts";
+import { isOfCluster } from "../../../resources/pod-template.ts";
+import { ownerReference } from "../../../resources/written-meta.ts";
+import { MAX_REPLICAS } from "../../../types/etcd-cluster-spec.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { clusterSecretNames, statefulSetName } from "../../../types/names.ts";
+import { clusterObjects } from "../cluster-objects.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { BY_CLUSTER } from "../../informers.ts";
+import { isOwnerless } from "../../own-object.ts";
+
+/** An object that an earlier EtcdCluster of the same name has left. */
+export interface LeftObject {
+  /** Its kind and name. */
+  readonly label: string;
+  /** Makes it the cluster's, or deletes it so that the cluster can create its own. */
+  readonly take: () => Promise<void>;
+}
+
+/**
+ * What `--cascade=orphan` or a restore of the namespace has left without an owner. The StatefulSet and its pods are replaced: they
+ * name the former UID in fields that cannot change. Deleting them keeps the claims.
+ */
+export function leftObjects(world: ControllerWorld, cluster: EtcdCluster): readonly LeftObject[] {
+  const { informers } = world;
+  const { name, uid } = cluster.metadata;
+  const ownerless = <T extends KubeObject>(informer: Informer<T>): readonly T[] =>
+    informer.byIndex(BY_CLUSTER, keyOf(cluster)).filter((object) => isOwnerless(name, object) && isStaying(object));
+  const kept = <T extends KubeObject>(kind: ResourceKind<T>, informer: Informer<T>, names?: readonly string[]) =>
+    ownerless(informer)
+      .filter(({ metadata }) => names?.includes(metadata.name) ?? true)
+      .map((object) => toOwn(world, cluster, { kind, informer }, object));
+  const sets = ownerless(informers.statefulSets).filter(({ metadata }) => metadata.name === statefulSetName(name));
+  const pods = clusterObjects(informers, cluster).pods.filter(({ pod }) => !isOfCluster(pod, uid) && isStaying(pod));
+  return [
+    // The Secrets of EtcdUsers have the same labels.
+    ...kept(secretKind, informers.secrets, clusterSecretNames(name, MAX_REPLICAS)),
+    ...kept(serviceAccountKind, informers.serviceAccounts),
+    ...kept(serviceKind, informers.services),
+    ...kept(configMapKind, informers.configMaps),
+    ...kept(networkPolicyKind, informers.networkPolicies),
+    ...kept(disruptionBudgetKind, informers.disruptionBudgets),
+    ...sets.map((set) =>
+      set.spec && isOfCluster(set.spec.template, uid)
+        ? toOwn(world, cluster, { kind: statefulSetKind, informer: informers.statefulSets }, set)
+        : toDelete(world, statefulSetKind, set),
+    ),
+    ...pods.map(({ pod }) => toDelete(world, podKind, pod)),
+  ];
+}
+
+function isStaying({ metadata }: KubeObject): boolean {
+  return metadata.deletionTimestamp === undefined;
+}
+
+function toOwn<T extends KubeObject>(
+  { client }: ControllerWorld,
+  cluster: EtcdCluster,
+  { kind, informer }: { readonly kind: ResourceKind<T>; readonly informer: Informer<T> },
+  { metadata: { name, namespace = "", resourceVersion, ownerReferences = [] } }: T,
+): LeftObject {
+  const patch = { metadata: { resourceVersion, ownerReferences: [...ownerReferences, ownerReference(cluster)] } };
+  return {
+    label: `${kind.kind} ${name}`,
+    take: async () => informer.remember(await client.mergePatch(kind, { namespace, name }, patch, BRIEFLY)),
+  };
+}
+
+function toDelete({ client }: ControllerWorld, kind: ResourceKind, object: KubeObject): LeftObject {
+  return {
+    label: `${kind.kind} ${object.metadata.name}`,
+    take: () => deleteObject(client, kind, object, "same-object", { propagation: "Background" }),
+  };
+}

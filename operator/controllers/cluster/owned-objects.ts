@@ -1,0 +1,141 @@
+import { BRIEFLY } from "../../kube/api-call.ts";
+import { covers } from "../../kube/covers.ts";
+import { deleteObject } from "../../kube/delete-object.ts";
+import type { Informer } from "../../kube/informer.ts";
+import {
+  claimKind,
+  configMapKind,
+  disruptionBudgetKind,
+  networkPolicyKind,
+  serviceAccountKind,
+  serviceKind,
+  statefulSetKind,
+  podKind,
+} from "../../kube/kinds.ts";
+import type { KubeObject } from "../../kube/kube-object.ts";
+import { type ObjectKey, keyText } from "../../kube/object-key.ts";
+import type { ResourceKind } from "../../kube/resource-kind.ts";
+import type { ClusterObject } from "../../plan/cluster/observation.ts";
+import type { WantedCertificate } from "../../resources/cluster-certificates.ts";
+import { podsWithout, type SecretLayout } from "../../resources/member-secrets.ts";
+import type { WantedPart } from "../../resources/wanted-objects.ts";
+import { wasFounded } from "../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { applyCertificate, certificateState, removeCertificate } from "../tls/certificate-parts.ts";
+import { ownSecret } from "../tls/certificate-secret.ts";
+import { findOwn } from "../find-own.ts";
+import { ownObject } from "../own-object.ts";
+
+/** Compares a cluster's objects in the caches with what they should be. */
+export function observedPart(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  part: WantedPart,
+  layout: SecretLayout,
+): ClusterObject {
+  const certificate = part.kind === "Secret" ? part.certificate : undefined;
+  return {
+    kind: part.kind,
+    name: part.name,
+    state: stateOf(world, cluster, part),
+    ...(certificate && { podsWithout: podsWithoutCertificate(cluster, certificate, layout) }),
+  };
+}
+
+/** A new cluster waits for those of its Jobs and applications, too; one that has data is worse off without its pods. */
+function podsWithoutCertificate(
+  cluster: EtcdCluster,
+  { purpose, ordinal }: WantedCertificate,
+  layout: SecretLayout,
+): number {
+  if (purpose === "Members") return podsWithout(layout, ordinal);
+  return (purpose === "Backup" || purpose === "Connection") && wasFounded(cluster) ? Infinity : 0;
+}
+
+function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): ClusterObject["state"] {
+  if (part.kind === "PersistentVolumeClaim") return part.growth ? "Different" : "AsWanted";
+  if (part.kind === "ClaimRecord" || part.kind === "Pod") return part.patch ? "Unconfirmed" : "AsWanted";
+  if (part.kind === "Secret")
+    return part.certificate
+      ? certificateState(world, cluster, part.certificate)
+      : unwantedState(ownSecret(world, cluster, part.name));
+  const { kind, informer } = storeOf(world, part);
+  const live = ownObject(cluster, informer.get(keyText(placeOf(cluster, part))));
+  if (!part.object) return unwantedState(live);
+  if (!live) return "Missing";
+  // It has to go before there can be another one.
+  if (live.metadata.deletionTimestamp !== undefined || world.applier.isApplied(kind, part.object, live))
+    return "AsWanted";
+  return covers(live, part.object) ? "Unconfirmed" : "Different";
+}
+
+/** One that is deleted already waits for somebody's finalizer: to delete it again would take the turn of every other step. */
+function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
+  return live && live.metadata.deletionTimestamp === undefined ? "Unwanted" : "AsWanted";
+}
+
+/** Makes an object be what it should be. One that does not belong to the cluster is never written. */
+export async function applyPart(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
+  const place = placeOf(cluster, part);
+  const { client, informers, applier } = world;
+  if (part.kind === "Pod") {
+    if (part.patch) informers.pods.remember(await client.mergePatch(podKind, place, part.patch, BRIEFLY));
+    return;
+  }
+  if (part.kind === "PersistentVolumeClaim" || part.kind === "ClaimRecord") {
+    const patch = part.kind === "ClaimRecord" ? part.patch : part.growth;
+    if (patch) informers.claims.remember(await client.mergePatch(claimKind, place, patch, BRIEFLY));
+    return;
+  }
+  if (part.kind === "Secret")
+    return part.certificate
+      ? applyCertificate(world, cluster, part.certificate)
+      : removeCertificate(world, cluster, part.name);
+  const { kind, informer } = storeOf(world, part);
+  const known = ownObject(cluster, informer.get(keyText(place)));
+  if (!part.object) {
+    if (known) await deleteObject(client, kind, known, "same-object");
+    return;
+  }
+  // The caches know only what has the operator's label: whoever else has the name is asked for.
+  const live = known ?? (await findOwn(world, cluster, kind, place));
+  await applier.apply(kind, part.object, live, informer, "unchanged");
+}
+
+function placeOf({ metadata: { namespace } }: EtcdCluster, { name }: WantedPart): ObjectKey {
+  return { namespace, name };
+}
+
+interface Store {
+  readonly kind: ResourceKind;
+  readonly informer: Pick<Informer<KubeObject>, "get" | "remember">;
+}
+
+function storeOf(
+  { informers }: ControllerWorld,
+  { kind }: Exclude<WantedPart, { readonly kind: "Secret" | "Pod" }>,
+): Store {
+  switch (kind) {
+    case "ServiceAccount":
+      return store(serviceAccountKind, informers.serviceAccounts);
+    case "Service":
+      return store(serviceKind, informers.services);
+    case "ConfigMap":
+      return store(configMapKind, informers.configMaps);
+    case "PodDisruptionBudget":
+      return store(disruptionBudgetKind, informers.disruptionBudgets);
+    case "NetworkPolicy":
+      return store(networkPolicyKind, informers.networkPolicies);
+    case "StatefulSet":
+      return store(statefulSetKind, informers.statefulSets);
+    case "PersistentVolumeClaim":
+    case "ClaimRecord":
+      return store(claimKind, informers.claims);
+  }
+}
+
+/** What the API server answers for a kind is an object of that kind. */
+function store<T extends KubeObject>(kind: ResourceKind<T>, informer: Informer<T>): Store {
+  return { kind, informer };
+}

@@ -1,0 +1,42 @@
+import type { WantedPart } from "../../resources/wanted-objects.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { ANNOTATIONS, LABELS } from "../../types/names.ts";
+import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
+
+/**
+ * The labels that take members out of the client Service before they are removed. They stay in the Service while no other
+ * member is ready. Pods from before the label get it only when the cluster shrinks.
+ */
+export function servingParts(
+  cluster: EtcdCluster,
+  { pods, statefulSet }: ClusterObjects,
+  nowMs: number,
+): readonly WantedPart[] {
+  const stays = (ordinal: number): boolean => ordinal < cluster.spec.replicas;
+  const shrinks =
+    pods.some(({ ordinal }) => !stays(ordinal)) &&
+    pods.some(({ ordinal, pod }) => stays(ordinal) && observedPod(ordinal, pod, cluster, statefulSet).ready);
+  return pods.map(({ ordinal, pod: { metadata } }) => {
+    const serves = !shrinks || stays(ordinal);
+    const label = metadata.labels?.[LABELS.serving] ?? (shrinks ? undefined : "true");
+    const isRight = label === String(serves) || metadata.deletionTimestamp !== undefined;
+    const patch = {
+      metadata: {
+        uid: metadata.uid,
+        labels: { [LABELS.serving]: String(serves) },
+        // In a merge patch, null removes the key.
+        annotations: { [ANNOTATIONS.withdrawnAt]: serves ? null : new Date(nowMs).toISOString() },
+      },
+    };
+    return { kind: "Pod", name: metadata.name, patch: isRight ? undefined : patch };
+  });
+}
+
+/** Whether the client Service may select by the label: every pod has it, and every new pod will. */
+export function selectsServing({ pods, statefulSet }: ClusterObjects): boolean {
+  const labelled = [
+    ...(statefulSet ? [statefulSet.spec?.template.metadata] : []),
+    ...pods.flatMap(({ pod }) => (pod.metadata.deletionTimestamp === undefined ? [pod.metadata] : [])),
+  ];
+  return labelled.every((metadata) => metadata?.labels?.[LABELS.serving] !== undefined);
+}

@@ -1,0 +1,29 @@
+import { MEMBER_CONTAINER } from "../../types/names.ts";
+import type { StoredPod } from "./cluster-objects.ts";
+
+/**
+ * Since when pods have not answered although their containers run, by this operator's own clock: the clocks of the API server
+ * and the kubelets may be others, and a container whose image takes long to pull has said nothing because it cannot. A new
+ * operator begins to count anew.
+ */
+export class SilenceMemory {
+  /** By the UIDs of cluster and pod. */
+  readonly #clusters = new Map<string, ReadonlyMap<string, number>>();
+
+  /** Takes what a look at all pods of a cluster has found, and gives the beginnings of their silence. */
+  note(clusterUid: string, silent: readonly StoredPod[], nowMs: number): ReadonlyMap<string, number> {
+    const before = this.#clusters.get(clusterUid);
+    const uids = silent.filter(isRunning).map(({ metadata }) => metadata.uid);
+    const now = new Map(uids.map((uid) => [uid, before?.get(uid) ?? nowMs]));
+    this.#clusters.set(clusterUid, now);
+    return now;
+  }
+
+  forget(clusterUid: string): void {
+    this.#clusters.delete(clusterUid);
+  }
+}
+
+function isRunning({ status }: StoredPod): boolean {
+  return status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER)?.state?.running !== undefined;
+}

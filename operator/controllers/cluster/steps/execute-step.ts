@@ -1,0 +1,131 @@
+import { failpoint } from "../../../config/failpoint.ts";
+import { isFault } from "../../../kube/kube-error.ts";
+import { backupKind } from "../../../kube/kvorum-kinds.ts";
+import type { GrantSeed, Step } from "../../../plan/cluster/step.ts";
+import { finalBackup, survivorBackup, type RequestedBackup } from "../../../resources/requested-backup.ts";
+import { timestamp } from "../../../types/condition.ts";
+import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { changeLife, isReplacingStep } from "./restore-in-place.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { fillSeed, isFillingStep } from "./restore-seed-volume.ts";
+import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
+import { latch } from "./record-status.ts";
+import { changeMembers, DONE, type StepOutcome } from "./member-steps.ts";
+import type { Observed } from "../observe/observe-cluster.ts";
+import { changeObjects } from "./object-steps.ts";
+import { StepError } from "./step-error.ts";
+
+/**
+ * Does one step. It decides nothing: what it finds different from what was observed makes it fail, and the next look
+ * decides anew. A StepError says in words why.
+ */
+export async function executeStep(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  step: Step,
+  observed: Observed,
+): Promise<StepOutcome> {
+  if (isFillingStep(step)) return fillSeed(world, cluster, step, observed);
+  if (isReplacingStep(step)) return changeLife(world, cluster, step);
+  switch (step.kind) {
+    case "None":
+    case "Wait":
+      return DONE;
+    case "AddFinalizer":
+    case "ApplyObject":
+    case "ScaleStatefulSet":
+    case "DeletePod":
+    case "TakeObjects":
+    case "TakeClaim":
+    case "DeleteBackup":
+    case "DeleteClaim":
+    case "RemoveFinalizer":
+      return changeObjects(world, cluster, step, observed);
+    case "GrantAdopt":
+      await grantAdopt(world, cluster, step, observed.objects);
+      await failpoint("after-grant-adopt");
+      return DONE;
+    case "GrantSeed":
+      return foundCluster(world, cluster, step, observed);
+    case "LatchSeedStarted":
+      await latch(world, cluster, startedSeed(cluster));
+      await failpoint("after-latch-seed-started");
+      return DONE;
+    case "LatchCluster":
+      await latch(world, cluster, { clusterID: step.clusterId, ...(cluster.status?.seed && startedSeed(cluster)) });
+      await failpoint("after-latch-cluster");
+      return DONE;
+    case "GrantJoin": {
+      const { members = [], latched } = observed.observation;
+      if (latched.clusterId === undefined) throw new StepError("nobody joins a cluster whose id is not known");
+      await grantJoin(world, cluster, step, { objects: observed.objects, members, clusterId: latched.clusterId });
+      await failpoint("after-grant-join");
+      return DONE;
+    }
+    case "AddLearner":
+    case "Promote":
+    case "MoveLeader":
+    case "RemoveMember":
+    case "StartReplace":
+    case "FinishReplace":
+    case "EnableAuth":
+    case "DisableAuth": {
+      const outcome = await changeMembers(world, cluster, step, observed);
+      await failpoint(AFTER[step.kind]);
+      return outcome;
+    }
+    case "FinalBackup":
+      await requestBackup(world, finalBackup(cluster, step.ordinal, step.purpose));
+      await failpoint("after-final-backup");
+      return DONE;
+    case "BackUpSurvivor":
+      await requestBackup(world, survivorBackup(cluster, step.ordinal, step.fromVolume));
+      await failpoint("after-back-up-survivor");
+      return DONE;
+  }
+}
+
+const AFTER = {
+  AddLearner: "after-add-learner",
+  Promote: "after-promote",
+  MoveLeader: "after-move-leader",
+  RemoveMember: "after-remove-member",
+  StartReplace: "after-start-replace",
+  FinishReplace: "after-finish-replace",
+  EnableAuth: "after-enable-auth",
+  DisableAuth: "after-disable-auth",
+} as const;
+
+/** Written down first: whatever happens then, nobody else is given leave to found this cluster. */
+async function foundCluster(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  step: GrantSeed,
+  { objects }: Observed,
+): Promise<StepOutcome> {
+  const seed = { podUid: step.podUid, grantedAt: timestamp(world.clock.unixMs()), started: false };
+  const latched = await latch(world, cluster, { seed });
+  await failpoint("after-latch-seed");
+  await grantSeed(world, latched, step, objects);
+  await failpoint("after-grant-seed");
+  return DONE;
+}
+
+function startedSeed({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
+  if (!status?.seed) throw new StepError("there is no seed to be latched");
+  return { seed: { ...status.seed, started: true } };
+}
+
+async function requestBackup(
+  { client, informers }: ControllerWorld,
+  wanted: RequestedBackup | undefined,
+): Promise<void> {
+  if (!wanted) throw new StepError("the spec names no store for the backup");
+  try {
+    informers.backups.remember(await client.create(backupKind, wanted));
+  } catch (error) {
+    // Made before a crash.
+    if (!isFault(error, "AlreadyExists")) throw error;
+  }
+}

@@ -1,0 +1,130 @@
+import { failpoint } from "../../../config/failpoint.ts";
+import { deleteObject } from "../../../kube/delete-object.ts";
+import { evictPod } from "../../../kube/evict-pod.ts";
+import { claimKind, podKind } from "../../../kube/kinds.ts";
+import { clusterKind, backupKind } from "../../../kube/kvorum-kinds.ts";
+import { keyText } from "../../../kube/object-key.ts";
+import { setFinalizer } from "../../../kube/set-finalizer.ts";
+import type {
+  AddFinalizer,
+  ApplyObject,
+  DeleteClaim,
+  DeletePod,
+  RemoveFinalizer,
+  ScaleStatefulSet,
+  TakeClaim,
+  DeleteBackup,
+  TakeObjects,
+} from "../../../plan/cluster/step.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { FINALIZERS, LABELS } from "../../../types/names.ts";
+import { applyPart } from "../owned-objects.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { FormerObjectError } from "../../foreign-object-error.ts";
+import { kubeletTrouble } from "../../kubelet-trouble.ts";
+import { leftObjects } from "../observe/orphaned-objects.ts";
+import { DONE, type StepOutcome } from "./member-steps.ts";
+import type { Observed } from "../observe/observe-cluster.ts";
+import { patchClaim } from "./patch-claim.ts";
+import { scaleStatefulSet } from "./scale-stateful-set.ts";
+
+/** A change of Kubernetes objects. */
+export type ObjectStep =
+  | AddFinalizer
+  | ApplyObject
+  | ScaleStatefulSet
+  | DeletePod
+  | TakeObjects
+  | TakeClaim
+  | DeleteBackup
+  | DeleteClaim
+  | RemoveFinalizer;
+
+/** Asks the API server for a change. Every one may be repeated; what it refuses is thrown. */
+export async function changeObjects(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  step: ObjectStep,
+  observed: Observed,
+): Promise<StepOutcome> {
+  switch (step.kind) {
+    case "AddFinalizer":
+      await holdCluster(world, cluster, true);
+      await failpoint("after-add-finalizer");
+      return DONE;
+    case "ApplyObject": {
+      const part = observed.parts.find(({ kind, name }) => kind === step.object && name === step.name);
+      const outcome = part ? await afterFormer(() => applyPart(world, cluster, part)) : DONE;
+      await failpoint("after-apply-object");
+      return outcome;
+    }
+    case "ScaleStatefulSet": {
+      const outcome = await afterFormer(() => scaleStatefulSet(world, cluster, observed.objects, step.replicas));
+      await failpoint("after-scale-stateful-set");
+      return outcome;
+    }
+    case "DeletePod": {
+      const outcome = await deletePod(world, step, observed);
+      await failpoint("after-delete-pod");
+      return outcome;
+    }
+    case "TakeObjects":
+      for (const { take } of leftObjects(world, cluster)) await take();
+      return DONE;
+    case "DeleteBackup": {
+      const backup = world.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name: step.name }));
+      if (backup) await deleteObject(world.client, backupKind, backup, "same-object");
+      return DONE;
+    }
+    case "TakeClaim":
+      await patchClaim(world, observed, step.uid, { labels: { [LABELS.clusterUid]: cluster.metadata.uid } });
+      await failpoint("after-take-claim");
+      return DONE;
+    case "DeleteClaim":
+      await deleteClaim(world, step, observed);
+      await failpoint("after-delete-claim");
+      return DONE;
+    case "RemoveFinalizer":
+      await failpoint("before-remove-finalizer");
+      await holdCluster(world, cluster, false);
+      return DONE;
+  }
+}
+
+/** What an earlier cluster of the same name has left is collected first. */
+async function afterFormer(act: () => Promise<void>): Promise<StepOutcome> {
+  try {
+    await act();
+    return DONE;
+  } catch (error) {
+    if (error instanceof FormerObjectError) return { kind: "NotYet", why: error.message };
+    throw error;
+  }
+}
+
+async function holdCluster(
+  { client, informers }: ControllerWorld,
+  cluster: EtcdCluster,
+  isWanted: boolean,
+): Promise<void> {
+  await setFinalizer(client, clusterKind, cluster, { name: FINALIZERS.cluster, isWanted }, informers.clusters);
+}
+
+/**
+ * That very pod and no successor of it, and only if a drain has not taken another one. A pod whose container does not run is
+ * nothing that a budget could save: without a quorum it would forbid what may heal the cluster.
+ */
+async function deletePod({ client }: ControllerWorld, { uid }: DeletePod, { objects }: Observed): Promise<StepOutcome> {
+  const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);
+  const why = found && (await evictPod(client, found.pod));
+  if (found && why !== undefined && kubeletTrouble(found.pod) !== undefined) {
+    await deleteObject(client, podKind, found.pod, "same-object");
+    return DONE;
+  }
+  return why === undefined ? DONE : { kind: "NotYet", why: `the disruption budget does not let it go yet (${why})` };
+}
+
+async function deleteClaim({ client }: ControllerWorld, { uid }: DeleteClaim, { objects }: Observed): Promise<void> {
+  const found = objects.claims.find(({ claim }) => claim.metadata.uid === uid);
+  if (found) await deleteObject(client, claimKind, found.claim, "same-object");
+}

@@ -1,0 +1,116 @@
+import { failpoint } from "../../../config/failpoint.ts";
+import { deleteObject } from "../../../kube/delete-object.ts";
+import { claimKind, jobKind } from "../../../kube/kinds.ts";
+import { isFault } from "../../../kube/kube-error.ts";
+import { keyText } from "../../../kube/object-key.ts";
+import type {
+  Step,
+  CreateRestoreJob,
+  CreateSeedClaim,
+  DeleteRestoreJob,
+  MarkFilled,
+} from "../../../plan/cluster/step.ts";
+import { memberClaim } from "../../../resources/member-claim.ts";
+import { restoreJob } from "../../../resources/restore-job.ts";
+import { lifeOf } from "../../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { ANNOTATIONS, FIELD_MANAGER, LABELS } from "../../../types/names.ts";
+import { seedSnapshot } from "../../../types/seed-snapshot.ts";
+import type { StoredJob } from "../../backup/backup-job-outcome.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { createJob } from "../../create-job.ts";
+import { ForeignObjectError } from "../../foreign-object-error.ts";
+import { latch } from "./record-status.ts";
+import { DONE, type StepOutcome } from "./member-steps.ts";
+import type { Observed } from "../observe/observe-cluster.ts";
+import { restoreJobOf } from "../observe/observe-filling.ts";
+import { patchClaim } from "./patch-claim.ts";
+import { StepError } from "./step-error.ts";
+
+/** A step on the way from a backup to the volume of a cluster's first member. */
+export type FillingStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
+
+const KINDS: ReadonlySet<Step["kind"]> = new Set<FillingStep["kind"]>([
+  "CreateSeedClaim",
+  "CreateRestoreJob",
+  "MarkFilled",
+  "DeleteRestoreJob",
+]);
+
+/** Whether a step is one of these. */
+export function isFillingStep(step: Step): step is FillingStep {
+  return KINDS.has(step.kind);
+}
+
+/** Does one of them; every one may be repeated. */
+export async function fillSeed(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  step: FillingStep,
+  observed: Observed,
+): Promise<StepOutcome> {
+  switch (step.kind) {
+    case "CreateSeedClaim":
+      await createClaim(world, cluster);
+      await failpoint("after-create-seed-claim");
+      return DONE;
+    case "CreateRestoreJob":
+      await createRestoreJob(world, cluster);
+      await failpoint("after-create-restore-job");
+      return DONE;
+    case "MarkFilled":
+      await markFilled(world, cluster, step, observed);
+      await failpoint("after-mark-filled");
+      return DONE;
+    case "DeleteRestoreJob": {
+      const job = restoreJobOf(world, cluster);
+      // Its pods end first, so that nothing writes into the volume any more when it is gone.
+      if (job) await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
+      await failpoint("after-delete-restore-job");
+      return DONE;
+    }
+  }
+}
+
+async function createClaim({ client, informers }: ControllerWorld, cluster: EtcdCluster): Promise<void> {
+  const wanted = memberClaim(cluster, 0);
+  try {
+    informers.claims.remember(await client.create(claimKind, wanted));
+  } catch (error) {
+    // Made before a crash, or somebody else's: the next look tells which.
+    if (!isFault(error, "AlreadyExists")) throw error;
+    const there = await client.find(claimKind, wanted.metadata);
+    if (there?.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER) informers.claims.remember(there);
+    else throw new ForeignObjectError(claimKind.kind, wanted.metadata.name);
+  }
+}
+
+async function createRestoreJob(world: ControllerWorld, cluster: EtcdCluster): Promise<void> {
+  const { informers, platform } = world;
+  const snapshot = seedSnapshot(cluster);
+  const { namespace } = cluster.metadata;
+  const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));
+  if (!store) throw new StepError("there is no EtcdBackupStore any more to restore from");
+  const { key, sha256 } = snapshot;
+  const wanted = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
+  const isOurs = ({ metadata }: StoredJob): boolean =>
+    metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
+  if (!(await createJob(world, wanted, isOurs))) throw new ForeignObjectError(jobKind.kind, wanted.metadata.name);
+}
+
+async function markFilled(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  { claimUid, revision }: MarkFilled,
+  observed: Observed,
+): Promise<void> {
+  // First: the member may serve, and lose its disk, before it is ever looked at.
+  if (revision !== undefined && revision > (cluster.status?.highestRevision ?? 0))
+    await latch(world, cluster, { highestRevision: revision });
+  const annotations = {
+    [ANNOTATIONS.restoredFor]: lifeOf(cluster),
+    ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
+  };
+  const isThere = await patchClaim(world, observed, claimUid, { annotations });
+  if (!isThere) throw new StepError("the claim that was filled is gone");
+}

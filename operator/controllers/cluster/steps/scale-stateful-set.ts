@@ -1,0 +1,43 @@
+import { BRIEFLY } from "../../../kube/api-call.ts";
+import { statefulSetKind } from "../../../kube/kinds.ts";
+import { wantedRelease } from "../../../resources/etcd-release.ts";
+import { statefulSet } from "../../../resources/stateful-set.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { adoptedRecord } from "../claim-records.ts";
+import { applyPart } from "../owned-objects.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { objectNames } from "../object-names.ts";
+import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
+import { nextTls } from "../../tls/observe-tls.ts";
+
+/**
+ * Sets the number of pods, and makes the StatefulSet if there is none. The rest of one that there is stays as it is: a
+ * template that is refused, or has to wait, does not keep a cluster from growing.
+ */
+export async function scaleStatefulSet(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+  replicas: number,
+): Promise<void> {
+  const { statefulSet: live } = objects;
+  if (!live) {
+    const { account } = objectNames(world, cluster, live);
+    const object = statefulSet(cluster, world.platform, {
+      replicas,
+      settled: {
+        account,
+        tlsMode: nextTls(world, cluster, objects),
+        layout: objects.secrets.layout,
+        release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
+      },
+    });
+    return applyPart(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
+  }
+  if (live.spec?.replicas === replicas) return;
+  const { namespace = "", name, resourceVersion } = live.metadata;
+  // The number was decided upon what was seen, which the cache may have left behind: another operator may have set another.
+  const patch = { metadata: { resourceVersion }, spec: { replicas } };
+  const scaled = await world.client.mergePatch(statefulSetKind, { namespace, name }, patch, BRIEFLY);
+  world.informers.statefulSets.remember(scaled);
+}

@@ -1,0 +1,57 @@
+import { keyText } from "../../kube/object-key.ts";
+import { fetchOutcome, type FilledVolume } from "../../plan/restore/fetch-outcome.ts";
+import { restoreSource } from "../../plan/restore/restore-source.ts";
+import type { RestoreObservation } from "../../plan/restore/restore-progress.ts";
+import { readRecord } from "../../resources/claim-record.ts";
+import { lifeOf } from "../../types/cluster-life.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { BY_CLUSTER } from "../informers.ts";
+import { restoreJobOutcome } from "../cluster/observe/observe-filling.ts";
+import { sourceJobOutcome } from "./source-job.ts";
+
+/** Everything that a decision about a restore rests on, from the caches. */
+export async function observeRestore(world: ControllerWorld, restore: EtcdRestore): Promise<RestoreObservation> {
+  const { informers, clock } = world;
+  const { namespace } = restore.metadata;
+  const { clusterName, source } = restore.spec;
+  const nowMs = clock.unixMs();
+  const at = (name: string): string => keyText({ namespace, name });
+  const cluster = informers.clusters.get(at(clusterName));
+  return {
+    nowMs,
+    restore,
+    source: restoreSource(restore, {
+      nowMs,
+      backup: source.backupRef && informers.backups.get(at(source.backupRef.name)),
+      hasStore: (name) => informers.stores.get(at(name)) !== undefined,
+      search: await sourceJobOutcome(world, restore, "find"),
+    }),
+    cluster,
+    leftClaims: informers.claims
+      .byIndex(BY_CLUSTER, at(clusterName))
+      .filter(
+        ({ metadata }) =>
+          ordinalOfClaim(clusterName, metadata.name) !== undefined &&
+          metadata.labels?.[LABELS.clusterUid] !== cluster?.metadata.uid,
+      )
+      .map(({ metadata }) => metadata.name)
+      .toSorted(),
+    recorded: readRecord(informers.claims.byIndex(BY_CLUSTER, at(clusterName))).restores,
+    check: await sourceJobOutcome(world, restore, "check"),
+    fetch: cluster
+      ? fetchOutcome(await restoreJobOutcome(world, cluster), filledVolume(world, cluster))
+      : { kind: "NotBegun" },
+  };
+}
+
+/** What the first member's claim says of its volume, if that was filled for this very cluster. */
+function filledVolume({ informers }: ControllerWorld, cluster: EtcdCluster): FilledVolume | undefined {
+  const { name, namespace } = cluster.metadata;
+  const { annotations } = informers.claims.get(keyText({ namespace, name: claimName(name, 0) }))?.metadata ?? {};
+  if (annotations?.[ANNOTATIONS.restoredFor] !== lifeOf(cluster)) return undefined;
+  const revision = annotations[ANNOTATIONS.restoredRevision];
+  return { revision: revision === undefined ? undefined : Number(revision) };
+}

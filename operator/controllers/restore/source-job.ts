@@ -1,0 +1,73 @@
+import { deleteObject } from "../../kube/delete-object.ts";
+import { jobKind } from "../../kube/kinds.ts";
+import { keyText } from "../../kube/object-key.ts";
+import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
+import type { RestoreSnapshot } from "../../plan/restore/restore-source.ts";
+import { sourceJob, type SourceTask } from "../../resources/source-job.ts";
+import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import { sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
+import type { StoredJob } from "../backup/backup-job-outcome.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { createJob } from "../create-job.ts";
+import { BY_CLUSTER } from "../informers.ts";
+import { observeJob } from "../observe-job.ts";
+
+/** Makes the Job that looks for the backup of a restore. */
+export async function createFindJob(world: ControllerWorld, restore: EtcdRestore): Promise<void> {
+  const { name = "" } = restore.spec.source.latest?.storeRef ?? {};
+  await createSourceJob(world, restore, name, { purpose: "find" });
+}
+
+/** Makes the Job that reads the snapshot of a restore to its end. */
+export async function createCheckJob(
+  world: ControllerWorld,
+  restore: EtcdRestore,
+  { storeRef, key, sha256 }: RestoreSnapshot,
+): Promise<void> {
+  await createSourceJob(world, restore, storeRef.name, {
+    purpose: "check",
+    key,
+    ...(sha256 !== undefined && { sha256 }),
+  });
+}
+
+/** Its name has the restore's UID, so that one is enough. */
+async function createSourceJob(
+  world: ControllerWorld,
+  restore: EtcdRestore,
+  storeName: string,
+  task: SourceTask,
+): Promise<void> {
+  const { informers, platform } = world;
+  const { namespace } = restore.metadata;
+  const { clusterName, inPlace, template } = restore.spec;
+  const store = informers.stores.get(keyText({ namespace, name: storeName }));
+  if (!store) throw new Error(`there is no EtcdBackupStore ${storeName} any more`);
+  const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
+  await createJob(world, sourceJob(restore, { task, store, cluster: live?.spec ?? template }, platform), () => true);
+}
+
+/** Deletes the one that looks for the backup. */
+export async function deleteFindJob(world: ControllerWorld, restore: EtcdRestore): Promise<void> {
+  const job = jobOf(world, restore, "find");
+  if (job) await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
+}
+
+/** How one of them stands. */
+export function sourceJobOutcome(
+  world: ControllerWorld,
+  restore: EtcdRestore,
+  purpose: SourceJobPurpose,
+): Promise<JobOutcome> {
+  const cluster = keyText({ namespace: restore.metadata.namespace, name: restore.spec.clusterName });
+  const pods = world.informers.pods.byIndex(BY_CLUSTER, cluster);
+  return observeJob(world, jobOf(world, restore, purpose), pods);
+}
+
+function jobOf(
+  { informers }: ControllerWorld,
+  { metadata: { name, namespace, uid } }: EtcdRestore,
+  purpose: SourceJobPurpose,
+): StoredJob | undefined {
+  return informers.jobs.get(keyText({ namespace, name: sourceJobName(name, uid, purpose) }));
+}

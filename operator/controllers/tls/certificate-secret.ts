@@ -1,0 +1,43 @@
+import type { SecretData } from "../../certificates/secret-data.ts";
+import type { secretKind } from "../../kube/kinds.ts";
+import { keyText } from "../../kube/object-key.ts";
+import { ORDINALS } from "../../resources/member-secrets.ts";
+import { hasCertificateFor } from "../../types/brought-secret.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { certificateSecretName, memberSecretName, type CertificatePurpose } from "../../types/names.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { ownObject } from "../own-object.ts";
+
+type Caches = Pick<ControllerWorld, "informers">;
+export type StoredSecret = NonNullable<(typeof secretKind)["objects"]>;
+
+/** The Secret with a certificate of the cluster, if there is one that belongs to it. One that the spec has no more use for does not count. */
+export function certificateSecret(
+  world: Caches,
+  cluster: EtcdCluster,
+  purpose: CertificatePurpose,
+): StoredSecret | undefined {
+  if (!hasCertificateFor(cluster, purpose)) return undefined;
+  return ownSecret(world, cluster, certificateSecretName(cluster.metadata.name, purpose));
+}
+
+/** The Secret of that name, if there is one that belongs to the cluster. */
+export function ownSecret({ informers }: Caches, cluster: EtcdCluster, name: string): StoredSecret | undefined {
+  return ownObject(cluster, informers.secrets.get(keyText({ namespace: cluster.metadata.namespace, name })));
+}
+
+/** The Secrets that there are for members: the one that they share, and those of their own. */
+export function storedMemberSecrets(world: Caches, cluster: EtcdCluster): readonly StoredSecret[] {
+  const { name } = cluster.metadata;
+  const names = [certificateSecretName(name, "Members"), ...ORDINALS.map((ordinal) => memberSecretName(name, ordinal))];
+  return names.flatMap((each) => ownSecret(world, cluster, each) ?? []);
+}
+
+/** Data of the Secret for that purpose. */
+export function certificateData(
+  world: Caches,
+  cluster: EtcdCluster,
+  purpose: CertificatePurpose,
+): SecretData | undefined {
+  return certificateSecret(world, cluster, purpose)?.data;
+}

@@ -1,0 +1,21 @@
+import { leafIn } from "../../certificates/leaf-in.ts";
+import { officeIn } from "../../certificates/succession.ts";
+import { authorityChange, endsAnnouncement, type AuthorityChange } from "../../plan/tls/ca-rotation.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { certificateData } from "./certificate-secret.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { leafData } from "./leaf-data.ts";
+
+/** How far a change of the cluster's authority is, and whether the end of its announcement has to be written down. */
+export function observeAuthority(
+  world: Pick<ControllerWorld, "informers" | "clock">,
+  cluster: EtcdCluster,
+): { readonly change: AuthorityChange | undefined; readonly endsAnnouncement: boolean } {
+  const office = officeIn(certificateData(world, cluster, "Authority"));
+  const leaves = leafData(world, cluster).flatMap((data) => leafIn(data) ?? []);
+  const nowMs = world.clock.unixMs();
+  return {
+    change: office && authorityChange(office, leaves, nowMs),
+    endsAnnouncement: office !== undefined && endsAnnouncement(office, leaves, nowMs),
+  };
+}

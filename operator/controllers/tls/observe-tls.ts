@@ -1,0 +1,90 @@
+import { judgeCertificate } from "../../certificates/judge-certificate.ts";
+import type { ObservedTls } from "../../plan/cluster/observation.ts";
+import { commonTlsMode, nextTlsMode, tlsModeOf, wantedTlsMode } from "../../resources/tls-mode.ts";
+import { clusterCertificates } from "../../resources/cluster-certificates.ts";
+import { isOfCluster } from "../../resources/pod-template.ts";
+import { hasCertificateFor } from "../../types/brought-secret.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { TlsMode } from "../../types/tls-schema.ts";
+import { certificateData, ownSecret } from "./certificate-secret.ts";
+import { adoptedRecord, adoptionNotice } from "../cluster/claim-records.ts";
+import type { ClusterObjects } from "../cluster/cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { hasGivenAuthority } from "./provided-ca.ts";
+import { observeAuthority } from "./observe-authority.ts";
+import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
+
+/** What decides about TLS: the pods say by their commands how they take clients. */
+type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods" | "claims">;
+
+/** How members are to take clients in the end. */
+export function wantedTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
+  return wantedTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
+}
+
+function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode | undefined {
+  return statefulSet && tlsModeOf(statefulSet.spec?.template);
+}
+
+/**
+ * How each pod of a cluster takes clients, those of data before a restore in place among them: its clients are the same. What is
+ * left of a deleted cluster of that name does not count.
+ */
+export function podModes({ metadata }: EtcdCluster, { pods }: Pick<TlsObjects, "pods">): readonly TlsMode[] {
+  return pods.flatMap(({ pod }) => (isOfCluster(pod, metadata.uid) ? [tlsModeOf(pod)] : []));
+}
+
+/** How the next pods of a cluster take clients. */
+export function nextTls(
+  world: Pick<ControllerWorld, "informers" | "clock">,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+): TlsMode {
+  const template = templateTls(objects);
+  const modes = podModes(cluster, objects);
+  const mode = wantedTls(cluster, objects);
+  // With authentication on the operator could not even turn it off without a certificate: first it has to know that it is off.
+  const hasLogin = (modes.length > 0 ? modes : [template ?? "Disabled"]).some((each) => each !== "Disabled");
+  const mayLoseLogin = mode === "Disabled" && hasLogin && cluster.status?.auth?.enabled !== false;
+  // The operator needs its own as the members need theirs: it could not look after them.
+  const hasOwn = certificateData(world, cluster, "Operator") !== undefined;
+  return nextTlsMode(mayLoseLogin ? "Optional" : mode, {
+    template,
+    pods: modes,
+    hasCertificates: hasOwn && objects.secrets.areThere,
+    isAnnounced:
+      !hasCertificateFor(cluster, "Connection") || certificateData(world, cluster, "Connection") !== undefined,
+  });
+}
+
+/** Whether the cluster needs certificates: because they are wanted, or as long as anybody uses them. */
+export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
+  const modes = [wantedTls(cluster, objects), templateTls(objects), ...podModes(cluster, objects)];
+  return modes.some((mode) => mode !== undefined && mode !== "Disabled");
+}
+
+/** TLS between clients and members as it is now, or as it will be when there are members. */
+export function observedTls(
+  world: Pick<ControllerWorld, "informers" | "clock">,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+): ObservedTls {
+  const pods = podModes(cluster, objects);
+  const next = nextTls(world, cluster, objects);
+  const notice = adoptionNotice(world, cluster, objects);
+  const mode = pods.length > 0 ? commonTlsMode(pods) : next;
+  const now = { mode, isAhead: next !== "Disabled", ...(notice !== undefined && mode !== "Disabled" && { notice }) };
+  if (!usesTls(cluster, objects)) return now;
+  const authority = certificateData(world, cluster, "Authority");
+  const nowMs = world.clock.unixMs();
+  const judged = clusterCertificates(cluster, [], objects.secrets.needed).flatMap((wanted) => {
+    const found = judgeCertificate(ownSecret(world, cluster, wanted.secret)?.data, wanted, { authority, nowMs });
+    const isOwnerRenewed = hasGivenAuthority(cluster, wanted) || wanted.broughtIn !== undefined;
+    return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];
+  });
+  if (judged.length === 0) return now;
+  const renewalMs = Math.min(...judged.map((each) => each.renewalMs));
+  const expiryMs = Math.min(...judged.map((each) => each.expiryMs));
+  const { change } = observeAuthority(world, cluster);
+  return { ...now, ...(renewalMs < Infinity && { renewalMs }), expiryMs, ...(change && { authorityChange: change }) };
+}

@@ -1,0 +1,55 @@
+import { BRIEFLY } from "../../kube/api-call.ts";
+import { certificateKind, secretKind } from "../../kube/kinds.ts";
+import { isFault } from "../../kube/kube-error.ts";
+import { isAnswerTo, type AuthorityRequest } from "../../resources/authority-request.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { LABELS } from "../../types/names.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { findOwn } from "../find-own.ts";
+import { ForeignObjectError } from "../foreign-object-error.ts";
+import { UnfitSecretError } from "./unfit-secret-error.ts";
+
+/** Asks cert-manager for the cluster's authority; throws until that is in its Secret. May be repeated. */
+export async function requestAuthority(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  request: AuthorityRequest,
+): Promise<void> {
+  const { client, informers } = world;
+  const { name, namespace, ownerReferences } = request.metadata;
+  const secret = await client.find(secretKind, { namespace, name });
+  // cert-manager would overwrite it.
+  if (secret && secret.metadata.labels?.[LABELS.authorityOf] !== cluster.metadata.name)
+    throw new ForeignObjectError("Secret", name);
+  await applyRequest(world, cluster, request);
+  if (!secret || !isAnswerTo(request, secret.metadata.annotations)) {
+    const { kind, name: issuer } = request.spec.issuerRef;
+    throw new UnfitSecretError(
+      `${kind} ${issuer} has not signed the cluster's authority yet: see kubectl describe certificate ${name}`,
+    );
+  }
+  // cert-manager leaves its Secrets behind, and this key should go with the cluster.
+  const patch = { metadata: { resourceVersion: secret.metadata.resourceVersion, ownerReferences } };
+  const isOwned = (secret.metadata.ownerReferences ?? []).length > 0;
+  informers.authorities.remember(
+    isOwned ? secret : await client.mergePatch(secretKind, { namespace, name }, patch, BRIEFLY),
+  );
+}
+
+async function applyRequest(world: ControllerWorld, cluster: EtcdCluster, request: AuthorityRequest): Promise<void> {
+  const { name, namespace } = request.metadata;
+  try {
+    const live = await findOwn(
+      world,
+      cluster,
+      certificateKind,
+      { namespace, name },
+      cluster.spec.bootstrap?.adopt === undefined ? undefined : cluster.metadata.name,
+    );
+    await world.client.apply(certificateKind, request, { force: live !== undefined, ...BRIEFLY });
+  } catch (error) {
+    if (!isFault(error, "NotFound", "Forbidden")) throw error;
+    const needs = "spec.tls.issuerRef needs cert-manager, and certManager.enabled in the operator's chart";
+    throw new UnfitSecretError(`${needs}: ${error.message}`, { cause: error });
+  }
+}

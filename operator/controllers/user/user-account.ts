@@ -1,0 +1,66 @@
+import { changeAccount, readAccount, type AccountNames } from "../../etcd/accounts.ts";
+import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
+import type { MemberClients } from "../../etcd/endpoint-clients.ts";
+import { ensurePassword } from "../../etcd/password.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user-account.ts";
+import { userName, userRole } from "../../types/user-names.ts";
+import { clusterClients } from "../cluster/cluster-clients.ts";
+import { clusterObjects, observedPod } from "../cluster/cluster-objects.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { clientEndpoint } from "../cluster/observe/probe-members.ts";
+import { StepError } from "../cluster/steps/step-error.ts";
+
+/** Looks at the user in etcd and at its role. */
+export async function lookAtAccount(
+  world: ControllerWorld,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+): Promise<UserAccount | { readonly trouble: string }> {
+  const result = await withCluster(world, cluster, (client) => readAccount(client, namesOf(user)));
+  return result.ok ? result.value : { trouble: result.failure.message };
+}
+
+/** Changes them. */
+export function changeUser(
+  world: ControllerWorld,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+  changes: readonly AccountChange[],
+): Promise<EtcdResult<void>> {
+  if (!world.isLeader()) throw new StepError("this operator does not lead any more");
+  return withCluster(world, cluster, (client) => changeAccount(client, namesOf(user), changes));
+}
+
+/** Makes the password in etcd be that one. */
+export function setPassword(
+  world: ControllerWorld,
+  user: EtcdUser,
+  cluster: EtcdCluster,
+  password: string,
+): Promise<EtcdResult<void>> {
+  if (!world.isLeader()) throw new StepError("this operator does not lead any more");
+  // etcd would take it, and let everybody in.
+  if (password === "") throw new StepError(`Secret ${user.metadata.name} has just lost its password`);
+  return withCluster(world, cluster, (client) => ensurePassword(client, userName(user), password));
+}
+
+function namesOf(user: EtcdUser): AccountNames {
+  return { user: userName(user), role: userRole(user.metadata.name), hasPassword: user.spec.login === "Password" };
+}
+
+/** Those that are ready are asked first. */
+async function withCluster<T>(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  ask: (client: ReturnType<MemberClients["of"]>) => Promise<EtcdResult<T>>,
+): Promise<EtcdResult<T>> {
+  const { statefulSet, pods } = clusterObjects(world.informers, cluster);
+  const endpoints = pods
+    .map(({ ordinal, pod }) => ({ pod, isReady: observedPod(ordinal, pod, cluster, statefulSet).ready }))
+    .toSorted((a, b) => Number(b.isReady) - Number(a.isReady))
+    .flatMap(({ pod }) => clientEndpoint(pod) ?? []);
+  if (endpoints.length === 0) return failed("Unreachable", "the cluster has no pod that could be asked");
+  return ask(clusterClients(world, cluster).of(...endpoints));
+}

@@ -1,0 +1,24 @@
+import { keyText } from "../../kube/object-key.ts";
+import type { EtcdUser } from "../../types/etcd-user.ts";
+import { userName } from "../../types/user-names.ts";
+
+/** The index of users by `namespace/name` of their cluster. */
+export const BY_CLUSTER_OF_USER = "clusterOfUser";
+/** The index of users by who they are in etcd: several EtcdUsers may name the same. */
+export const BY_ACCOUNT = "account";
+
+/** How users are found. */
+export const USER_INDEXES = {
+  [BY_CLUSTER_OF_USER]: (user: EtcdUser): readonly string[] => [clusterKey(user)],
+  [BY_ACCOUNT]: (user: EtcdUser): readonly string[] => [accountKey(user)],
+};
+
+/** Where the cluster is that an EtcdUser names. */
+export function clusterKey({ metadata: { namespace }, spec }: EtcdUser): string {
+  return keyText({ namespace, name: spec.clusterRef.name });
+}
+
+/** Which user of which cluster an EtcdUser is. */
+export function accountKey(user: EtcdUser): string {
+  return `${clusterKey(user)}/${userName(user)}`;
+}

@@ -1,0 +1,18 @@
+import { keyOf } from "../../kube/object-key.ts";
+import type { WorkQueue } from "../../kube/work-queue.ts";
+import type { Informers } from "../informers.ts";
+import { BY_ACCOUNT, BY_CLUSTER_OF_USER } from "./user-indexes.ts";
+
+/** Tells the queue of EtcdUsers what may matter to them: their Secret, their cluster, and who else has their name. */
+export function feedUserQueue({ users, clusters, secrets }: Informers, queue: Pick<WorkQueue, "add">): void {
+  const usersOf = (index: string, value: string): void => {
+    for (const user of users.byIndex(index, value)) queue.add(keyOf(user));
+  };
+  users.onChange((key) => queue.add(key));
+  users.onIndexChange(BY_ACCOUNT, (account) => usersOf(BY_ACCOUNT, account));
+  secrets.onChange((key) => {
+    if (users.get(key)) queue.add(key);
+  });
+  // Its status tells of new certificates, too.
+  clusters.onChange((key) => usersOf(BY_CLUSTER_OF_USER, key));
+}

@@ -1,0 +1,48 @@
+import { failpoint } from "../../config/failpoint.ts";
+import { secretKind } from "../../kube/kinds.ts";
+import { userKind } from "../../kube/kvorum-kinds.ts";
+import { patchStatus } from "../../kube/patch-status.ts";
+import { setFinalizer } from "../../kube/set-finalizer.ts";
+import type { WorkResult } from "../../kube/work-queue.ts";
+import { userDeletionStep, type UserDeletionStep } from "../../plan/user/user-deletion.ts";
+import { userStatus } from "../../plan/user/user-status.ts";
+import type { EtcdUser } from "../../types/etcd-user.ts";
+import { FINALIZERS } from "../../types/names.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { isOwnerless } from "../own-object.ts";
+import { reportConditions } from "../report-conditions.ts";
+import { changeUser, lookAtAccount } from "./user-account.ts";
+import { clusterOf } from "./user-observation.ts";
+
+/** A cluster that sleeps, or has no quorum, is asked again. */
+const LOOK_AGAIN_MS = 15_000;
+
+/** Deletes user and role in etcd, then lets their EtcdUser go. The Secret goes after it. */
+export async function removeUser(world: ControllerWorld, user: EtcdUser): Promise<WorkResult | undefined> {
+  const { client, informers, clock } = world;
+  if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;
+  const cluster = clusterOf(world, user);
+  let step: UserDeletionStep = (await isOrphaning(world, user)) ? { kind: "Release" } : userDeletionStep(user, cluster);
+  if (step.kind === "Look" && cluster)
+    step = userDeletionStep(user, cluster, await lookAtAccount(world, user, cluster));
+  if (step.kind === "Change" && cluster) {
+    const changed = await changeUser(world, user, cluster, step.changes);
+    await failpoint("after-delete-user");
+    step = changed.ok ? { kind: "Release" } : { kind: "Wait", message: changed.failure.message };
+  }
+  if (step.kind === "Wait") {
+    const status = userStatus(user, { reason: "Deleting", message: step.message }, clock.unixMs());
+    reportConditions(world, user, await patchStatus(client, userKind, user, status, informers.users));
+    return { requeueAfterMs: LOOK_AGAIN_MS };
+  }
+  await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isWanted: false }, informers.users);
+  return undefined;
+}
+
+/** With `--cascade=orphan` the Secret stays, so the user has to stay too. Kubernetes may have removed its finalizer already. */
+async function isOrphaning({ client }: ControllerWorld, { metadata, spec }: EtcdUser): Promise<boolean> {
+  const { name, namespace, finalizers = [] } = metadata;
+  if (finalizers.includes(FINALIZERS.orphan)) return true;
+  const secret = await client.find(secretKind, { namespace, name });
+  return secret !== undefined && isOwnerless(spec.clusterRef.name, secret);
+}

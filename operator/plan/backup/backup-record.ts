@@ -1,0 +1,71 @@
+import { placeOfSnapshotKey } from "../../types/backup-layout.ts";
+import type { Condition } from "../../types/condition.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
+import { ANNOTATIONS } from "../../types/names.ts";
+import { outcomeOf } from "./ended-backup.ts";
+
+/** The annotation of a finished backup. Tools that copy objects drop the status and keep annotations. */
+interface BackupRecord {
+  /** Names of the backup, its cluster and its store. A copy that changes one of them is a new backup. */
+  readonly of: string;
+  /** UID of the object that took the backup. */
+  readonly uid: string;
+  readonly status: EtcdBackupStatus;
+}
+
+/** The annotation that a backup still needs; undefined if it has not finished, or has the annotation already. */
+export function missingRecord(backup: EtcdBackup): string | undefined {
+  const { status } = backup;
+  if (!status || outcomeOf(backup) === undefined) return undefined;
+  const recorded = recordedStatus(backup);
+  if (recorded && recorded.phase === status.phase && recorded.sha256 === status.sha256) return undefined;
+  return JSON.stringify({ of: identityOf(backup), uid: backup.metadata.uid, status } satisfies BackupRecord);
+}
+
+/** The status of the finished backup that this object is a copy of; undefined if it is none. */
+export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined {
+  const { annotations, generation: observedGeneration = 0 } = backup.metadata;
+  const { of, status } = parsed(annotations?.[ANNOTATIONS.snapshot]);
+  if (of !== identityOf(backup) || !status || outcomeOf({ ...backup, status }) === undefined) return undefined;
+  const conditions: readonly Condition[] = Array.isArray(status.conditions) ? status.conditions : [];
+  const unchecked = "the original EtcdBackup verified the snapshot; this copy has not checked that it is still there";
+  const isStored = status.phase !== "Failed";
+  return {
+    ...status,
+    ...(isStored && { message: `revision ${String(status.revision)} was stored as ${status.uri ?? ""}: ${unchecked}` }),
+    observedGeneration,
+    conditions: conditions.map((each) => ({
+      ...each,
+      ...(isStored && each.type === "Verified" && { reason: "VerifiedByOriginal", message: unchecked }),
+      observedGeneration,
+    })),
+  };
+}
+
+/** Whether it is a copy that no user has given the snapshot. The original may still exist in another Kubernetes. */
+export function sharesSnapshot(backup: EtcdBackup): boolean {
+  const { annotations, uid } = backup.metadata;
+  const record = parsed(annotations?.[ANNOTATIONS.snapshot]);
+  return record.of === identityOf(backup) && record.uid !== uid && annotations?.[ANNOTATIONS.ownsSnapshot] !== uid;
+}
+
+/** Whether the key is one that this backup would write. A copy in another namespace must not delete the original's snapshot. */
+export function ownsKey({ metadata, spec }: EtcdBackup, key: string): boolean {
+  const place = placeOfSnapshotKey(key);
+  return (
+    place?.namespace === metadata.namespace && place.cluster === spec.clusterRef.name && place.backup === metadata.name
+  );
+}
+
+function identityOf({ metadata, spec }: EtcdBackup): string {
+  return [metadata.name, spec.clusterRef.name, spec.storeRef.name].join("/");
+}
+
+function parsed(text: string | undefined): Partial<BackupRecord> {
+  if (text === undefined) return {};
+  try {
+    return (JSON.parse(text) as Partial<BackupRecord> | null) ?? {};
+  } catch {
+    return {};
+  }
+}

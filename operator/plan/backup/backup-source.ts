@@ -1,0 +1,87 @@
+import { findCondition, isTrue } from "../../types/condition.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
+import { memberClientUrl, ordinalOfPod } from "../../types/names.ts";
+
+/** Where a snapshot of a cluster can be had, or why nowhere at the moment. */
+export type BackupSource =
+  | {
+      readonly kind: "Ready";
+      readonly clusterUid: string;
+      readonly clusterId: string;
+      /** Pod of the first endpoint. */
+      readonly member: string;
+      /** Client URLs, the best one first. The Job looks again: much may have happened before it runs. */
+      readonly endpoints: readonly string[];
+      /** Whether it is to be that member, whatever state it is in. */
+      readonly isAlone: boolean;
+      /** The claim that is read instead of asking a member. */
+      readonly claim?: string;
+    }
+  | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
+
+/**
+ * The members to take a snapshot from: healthy followers, the furthest one first, and the leader only after them. One that is
+ * wished for by its pod's name need not be healthy: it may be all that is left.
+ */
+export function backupSource(name: string, cluster: EtcdCluster | undefined, wish?: string): BackupSource {
+  if (!cluster) return unavailable("ClusterNotFound", `there is no EtcdCluster ${name} in this namespace`);
+  const { status } = cluster;
+  if (cluster.spec.replicas === 0 && isTrue(status?.conditions, "Hibernated"))
+    return unavailable("Hibernated", `EtcdCluster ${name} is scaled to 0`);
+  if (status?.clusterID === undefined) return unavailable("NotFounded", `EtcdCluster ${name} has no first member yet`);
+  if (wish !== undefined) return survivor(cluster, status, wish);
+  const quorum = findCondition(status.conditions, "QuorumHealthy");
+  if (quorum?.status !== "True")
+    return unavailable(
+      "QuorumLost",
+      `EtcdCluster ${name} has no quorum: ${quorum?.message ?? "it was not looked at yet"}. To take what one member has, name it in spec.member`,
+    );
+  if (findCondition(status.conditions, "Degraded")?.reason === "LoginRequired")
+    return unavailable("LoginRequired", `EtcdCluster ${name} has authentication on, and a backup has no login`);
+  const members = (status.members ?? [])
+    .filter(({ healthy, phase, role }) => healthy && phase === "Running" && (role === "Follower" || role === "Leader"))
+    .toSorted((a, b) => rank(a) - rank(b) || (b.raftIndex ?? 0) - (a.raftIndex ?? 0));
+  const [first] = members;
+  if (!first) return unavailable("NoHealthyMember", `EtcdCluster ${name} has no healthy member at the moment`);
+  return {
+    kind: "Ready",
+    clusterUid: cluster.metadata.uid,
+    clusterId: status.clusterID,
+    member: first.name,
+    isAlone: false,
+    endpoints: members.flatMap((member) => {
+      const ordinal = ordinalOfPod(name, member.name);
+      return ordinal === undefined ? [] : [memberClientUrl(cluster.metadata, ordinal, hasTls(status))];
+    }),
+  };
+}
+
+function survivor({ metadata }: EtcdCluster, status: EtcdClusterStatus, wish: string): BackupSource {
+  const { clusterID, members = [] } = status;
+  const ordinal = ordinalOfPod(metadata.name, wish);
+  const member = members.find(({ name }) => name === wish);
+  if (clusterID === undefined || ordinal === undefined || !member) {
+    const names = members.map(({ name }) => name).join(", ");
+    return unavailable("NoSuchMember", `EtcdCluster ${metadata.name} has no pod ${wish}: it has ${names}`);
+  }
+  if (member.phase !== "Running") {
+    const why = member.message ?? `it is ${member.phase}`;
+    return unavailable("NoHealthyMember", `${wish} cannot give a snapshot yet: ${why}`);
+  }
+  const endpoints = [memberClientUrl(metadata, ordinal, hasTls(status))];
+  return { kind: "Ready", clusterUid: metadata.uid, clusterId: clusterID, member: wish, endpoints, isAlone: true };
+}
+
+/** Whether all members take clients with TLS: then the Job is one of them. */
+function hasTls({ tls }: EtcdClusterStatus): boolean {
+  return tls !== undefined && tls.mode !== "Disabled";
+}
+
+function rank({ role }: MemberStatus): number {
+  return role === "Leader" ? 1 : 0;
+}
+
+function unavailable(reason: string, message: string): BackupSource {
+  return { kind: "Unavailable", reason, message };
+}

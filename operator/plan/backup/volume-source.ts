@@ -1,0 +1,24 @@
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { BackupSource } from "./backup-source.ts";
+
+/** The volume that a backup is to read. */
+export interface MemberVolume {
+  /** The name of its member's pod. */
+  readonly member: string;
+  /** Undefined unless the cluster has such a claim, and nobody has deleted it. */
+  readonly claim: string | undefined;
+  readonly hasPod: boolean;
+}
+
+/** Whether a Job may read that volume. It must never be in the way of a member. */
+export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, hasPod }: MemberVolume): BackupSource {
+  const { clusterID, restoring } = cluster?.status ?? {};
+  const clusterId = clusterID ?? restoring?.formerClusterID;
+  if (!cluster || clusterId === undefined || claim === undefined)
+    return { kind: "Unavailable", reason: "VolumeUnreachable", message: `there is no claim of a member ${member}` };
+  if (hasPod) {
+    const message = `${member} has a pod: a volume is read only while its member has none`;
+    return { kind: "Unavailable", reason: "VolumeInUse", message };
+  }
+  return { kind: "Ready", clusterUid: cluster.metadata.uid, clusterId, member, endpoints: [], isAlone: true, claim };
+}

@@ -1,0 +1,44 @@
+import { claimName } from "../../../types/names.ts";
+import { RETRY_MS, act, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import { claimAt, podAt } from "../member-pod.ts";
+import type { Observation } from "../observation.ts";
+import { runningMembers } from "./survivors.ts";
+
+/** The ordinals whose volumes may hold data that no running member has given to a backup. */
+export function unreadVolumes(observation: Observation): readonly number[] {
+  const running = runningMembers(observation).map(({ ordinal }) => ordinal);
+  return observation.claims.flatMap(({ ordinal }) => {
+    const process = podAt(observation, ordinal)?.process;
+    // Only this says that there is nothing: one that has lost its log may still have its store.
+    const isEmpty = process?.kind === "Waiting" && process.volume === "Empty";
+    return running.includes(ordinal) || isEmpty ? [] : [ordinal];
+  });
+}
+
+/**
+ * When all pods of a recovery have stopped, and before any volume is changed, a Job reads each of those volumes. One that cannot
+ * be read is passed over, and so is a claim that somebody has deleted. Any other failure holds the recovery up.
+ */
+export function backUpVolumes(observation: Observation): Decision | undefined {
+  const { recovery, cluster, latched } = observation;
+  const inFlight = latched.operation;
+  for (const { ordinal, backup } of recovery?.volumes ?? []) {
+    if (claimAt(observation, ordinal)?.terminating !== false) continue;
+    const name = claimName(cluster.name, ordinal);
+    const message = `${name} is backed up before its data go, since its member does not run`;
+    if (!backup)
+      return {
+        ...act({ kind: "BackUpSurvivor", ordinal, fromVolume: true }, "Recovering", message),
+        ...(inFlight && { operation: inFlight }),
+      };
+    const told = `EtcdBackup ${backup.name}: ${backup.message}`;
+    const giveUp = `if that disk is gone, delete the claim ${name}`;
+    if (backup.state === "Pending") return wait("Recovering", `${message}; ${giveUp}. ${told}`, RETRY_MS.pod, inFlight);
+    if (backup.state === "Failed") {
+      const advice = `raise spec.recovery.attempt to take new snapshots, or, ${giveUp}`;
+      return wait("RecoveryBlocked", `${name} has no backup: ${advice}. ${told}`, RETRY_MS.pod, inFlight);
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,54 @@
+import { act, operation } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import { finalBackup } from "./final-backup.ts";
+import type { Deletion, Observation } from "../observation.ts";
+
+/**
+ * The EtcdCluster goes, and its claims with it if they are to. It never hangs on a dead cluster: what can no longer be
+ * backed up is kept instead, and the object is let go.
+ */
+export function deletion(observation: Observation): Decision | undefined {
+  const { deletion: asked } = observation.cluster;
+  if (!asked) return undefined;
+  if (asked.isOrphaning === true)
+    return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
+  switch (asked.policy) {
+    case "Retain":
+      return letGo(observation, "Deleting", "the claims are kept: deletionPolicy is Retain");
+    case "Delete":
+      return deleteClaims(observation);
+    case "SnapshotThenDelete":
+      return backUp(observation, asked);
+  }
+}
+
+function backUp(observation: Observation, asked: Deletion): Decision {
+  const progress = finalBackup(observation, asked);
+  switch (progress.kind) {
+    case "UnderWay":
+      return progress.decision;
+    case "Done":
+      return deleteClaims(observation);
+    case "Failed": {
+      const advice = "the claims are kept, delete them by hand if their data may go";
+      return letGo(observation, "FinalBackupFailed", `no last backup could be taken (${progress.why}): ${advice}`);
+    }
+  }
+}
+
+/** The StatefulSet first, or it would make a claim anew. Pods that hang are not waited for: their claims go with them. */
+function deleteClaims(observation: Observation): Decision {
+  const { cluster, statefulSet, claims } = observation;
+  const deleting = operation(observation, "Delete", cluster.name);
+  if (statefulSet && statefulSet.replicas > 0) {
+    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Deleting", "the pods are stopped", deleting);
+  }
+  const claim = claims.find(({ isOurs, terminating }) => isOurs && !terminating);
+  if (!claim) return letGo(observation, "Deleting", "the claims are deleted");
+  const message = `the claims are deleted: deletionPolicy is ${cluster.deletion?.policy ?? "Delete"}`;
+  return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Deleting", message, deleting);
+}
+
+function letGo(observation: Observation, reason: "Deleting" | "FinalBackupFailed", message: string): Decision {
+  return act({ kind: "RemoveFinalizer" }, reason, message, operation(observation, "Delete", observation.cluster.name));
+}

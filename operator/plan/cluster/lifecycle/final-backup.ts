@@ -1,0 +1,138 @@
+import { claimName } from "../../../types/names.ts";
+import { act, operation, RETRY_MS, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import { isHeldBack } from "../refusal-backoff.ts";
+import { podAt } from "../member-pod.ts";
+import type { Claim, Deletion, DeletionBackup, Observation } from "../observation.ts";
+import { majority } from "../quorum.ts";
+import type { FinalBackup } from "../step.ts";
+
+/** How long the deletion waits for pods to stop, for a refusal to pass, or for a backup to get its Job. */
+const START_LIMIT_MS = 600_000;
+/** How long one backup may take. */
+const BACKUP_LIMIT_MS = 3_600_000;
+/** What the API server says of a namespace that takes nothing new, and does not go before the cluster does. */
+const NAMESPACE_GOES = "being terminated";
+
+/** How far the last backup of a deleted cluster is. */
+export type FinalBackupProgress =
+  | { readonly kind: "UnderWay"; readonly decision: Decision }
+  | { readonly kind: "Done" }
+  | { readonly kind: "Failed"; readonly why: string };
+
+/**
+ * Takes a last backup that holds every acknowledged write. A running member would acknowledge more writes after its snapshot, and
+ * a foreground deletion stops the members anyway, so the pods stop first and the backup reads a volume.
+ *
+ * Every acknowledged write is in the logs of a majority. Among the logs of any other majority, the one with the highest last term
+ * and index therefore holds them all (Raft thesis 3.6.1). A backup of each volume reveals that position.
+ */
+export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
+  const { latched, replacement, statefulSet } = observation;
+  if (deletion.finalBackup) return finish(observation, deletion, deletion.finalBackup);
+  if (replacement?.begun) return failed("a restore or recovery was under way");
+  if (latched.clusterId === undefined) return failed("the cluster has never run");
+  if ((statefulSet?.replicas ?? 0) > 0) {
+    const message = "stopping the members, so that the last backup holds every write";
+    return attempt(observation, deletion, { kind: "ScaleStatefulSet", replicas: 0 }, message);
+  }
+  for (const backup of deletion.volumeBackups) {
+    if (backup.state === "Failed") return failed(describe(backup));
+    if (backup.state === "Pending" || backup.state === "Blocked") return follow(observation, backup);
+  }
+  return chooseVolume(observation, deletion);
+}
+
+function chooseVolume(observation: Observation, deletion: Deletion): FinalBackupProgress {
+  const { volumeBackups } = deletion;
+  const claims = observation.claims.filter(({ isOurs, terminating }) => isOurs && !terminating);
+  const best = volumeBackups
+    .filter(({ state }) => state === "Whole")
+    .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
+  if (best && coversEveryWrite(observation, claims, volumeBackups))
+    return request(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
+  const unread = claims.filter(({ ordinal }) => !volumeBackups.some((backup) => backup.ordinal === ordinal));
+  const next = unread.find(({ ordinal }) => !podAt(observation, ordinal));
+  if (next) {
+    const isOnlyCopy = claims.length === 1 && (observation.latched.voters ?? 1) === 1;
+    const purpose = isOnlyCopy ? "Final" : "Compare";
+    return request(observation, deletion, { kind: "FinalBackup", ordinal: next.ordinal, purpose });
+  }
+  const running = unread.flatMap(({ ordinal }) => podAt(observation, ordinal)?.name ?? []).join(", ");
+  if (running !== "" && !isLate(observation, deletion))
+    return waiting(observation, `waiting for ${running} to stop; after 10 minutes the claims are kept`);
+  const troubles = volumeBackups.filter(({ state }) => state !== "Whole").map(describe);
+  const stuck = running === "" ? [] : [`${running} did not stop`];
+  return failed(["too few volumes can be read to find every write", ...stuck, ...troubles].join("; "));
+}
+
+/** Whether the volumes that were read overlap every quorum. */
+function coversEveryWrite(
+  { latched }: Observation,
+  claims: readonly Claim[],
+  backups: readonly DeletionBackup[],
+): boolean {
+  const { voters = claims.length, learners = 0 } = latched;
+  const count = (wanted: DeletionBackup["state"]): number => backups.filter(({ state }) => state === wanted).length;
+  // The status may not show the last removal of a voter yet.
+  const dispensable = majority(Math.max(1, voters - 1)) - 1;
+  const isAllRead = count("Whole") + count("Empty") >= claims.length;
+  // A learner may have replaced a lost disk, and may lack the writes that this disk acknowledged.
+  const unknown = isAllRead ? voters - count("Whole") : Math.max(voters, claims.length) - count("Whole") + learners;
+  return unknown <= dispensable;
+}
+
+function finish(observation: Observation, deletion: Deletion, final: DeletionBackup): FinalBackupProgress {
+  if (final.state === "Pending" || final.state === "Blocked") return follow(observation, final);
+  if (final.state !== "Whole") return failed(describe(final));
+  const name = deletion.volumeBackups.find(({ terminating }) => !terminating)?.name;
+  if (name === undefined || isHeldBack(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
+  const message = `deleting EtcdBackup ${name}, which only served to compare the volumes`;
+  return attempt(observation, deletion, { kind: "DeleteBackup", name }, message);
+}
+
+function follow(observation: Observation, backup: DeletionBackup): FinalBackupProgress {
+  const limitMs = backup.state === "Blocked" ? START_LIMIT_MS : BACKUP_LIMIT_MS;
+  const isOver = observation.nowMs - backup.createdMs >= limitMs || backup.message.includes(NAMESPACE_GOES);
+  return isOver ? failed(describe(backup)) : waiting(observation, `waiting for ${describe(backup)}`);
+}
+
+function request(observation: Observation, deletion: Deletion, step: FinalBackup): FinalBackupProgress {
+  const claim = claimName(observation.cluster.name, step.ordinal);
+  const message =
+    step.purpose === "Final"
+      ? `taking the last backup from ${claim}, which holds every acknowledged write`
+      : `backing up ${claim} to find the volume with the newest writes`;
+  return attempt(observation, deletion, step, message);
+}
+
+/** Takes the step, unless the API server has refused it for too long. */
+function attempt(
+  observation: Observation,
+  deletion: Deletion,
+  step: Parameters<typeof act>[0],
+  message: string,
+): FinalBackupProgress {
+  const refusal = observation.refusals.find(({ key }) => key === step.kind)?.message;
+  const isHopeless = refusal !== undefined && (isLate(observation, deletion) || refusal.includes(NAMESPACE_GOES));
+  if (isHopeless && step.kind !== "DeleteBackup") return failed(refusal);
+  const deleting = operation(observation, "Delete", observation.cluster.name);
+  return { kind: "UnderWay", decision: act(step, "FinalBackup", message, deleting) };
+}
+
+function waiting(observation: Observation, message: string): FinalBackupProgress {
+  const deleting = operation(observation, "Delete", observation.cluster.name);
+  return { kind: "UnderWay", decision: wait("FinalBackup", message, RETRY_MS.pod, deleting) };
+}
+
+function isLate({ nowMs }: Observation, { startedMs }: Deletion): boolean {
+  return nowMs - startedMs >= START_LIMIT_MS;
+}
+
+function failed(why: string): FinalBackupProgress {
+  return { kind: "Failed", why };
+}
+
+function describe({ name, message }: DeletionBackup): string {
+  return `EtcdBackup ${name}: ${message}`;
+}

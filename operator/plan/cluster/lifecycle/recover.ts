@@ -1,0 +1,80 @@
+import { podName } from "../../../types/names.ts";
+import { unreadVolumes } from "./back-up-volumes.ts";
+import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import { complaint } from "../member-pod.ts";
+import type { Observation, Recovery } from "../observation.ts";
+import { serves } from "../quorum.ts";
+import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
+
+/** How long a starting member is waited for. One that never received its data starts for ever. */
+const STARTING_LIMIT_MS = 120_000;
+
+/**
+ * Rebuilds the cluster from the member that `spec.recovery` names, where `course` could only wait for a quorum. The operator never
+ * does so unasked: only a person knows that the others are gone. Every survivor is backed up, then `replaceData` stops all pods,
+ * backs up the volumes of the others, and restores the named one's backup in place.
+ */
+export function recover(observation: Observation, course: Decision): Decision {
+  const { recovery, cluster } = observation;
+  const isStuck = course.step.kind === "Wait" && (course.reason === "QuorumLost" || course.reason === "Resuming");
+  if (recovery?.isCurrent !== true || !isStuck || serves(observation)) return course;
+  if (cluster.wanted === 0) return blocked(observation, "spec.replicas is 0");
+  if (majoritySurvives(observation))
+    return blocked(observation, "a majority of the members runs, and nothing is lost if they reach each other");
+  const chosen = survivors(observation).find(({ name }) => name === recovery.member);
+  if (!chosen) return blocked(observation, noSurvivor(observation, recovery));
+  return backUp(observation, recovery) ?? awaitStarting(observation) ?? begin(observation, chosen);
+}
+
+function noSurvivor(observation: Observation, { member }: Recovery): string {
+  const pod = observation.pods.find(({ name }) => name === member);
+  return `${member} is not a survivor: ${pod ? complaint(observation, pod.ordinal) : "there is no such pod"}`;
+}
+
+/** Learners too: one may have writes that no surviving voter has. One after the other: a store on a volume may have room for one Job only. */
+function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
+  const inFlight = observation.latched.operation;
+  const again = "raise spec.recovery.attempt to take new snapshots";
+  for (const { name, ordinal, process } of runningMembers(observation)) {
+    const backup = backups.find((each) => each.ordinal === ordinal);
+    const message = `${name} is backed up before anything is stopped`;
+    // What was in flight keeps its phase: it goes on if the quorum returns.
+    if (!backup)
+      return {
+        ...act({ kind: "BackUpSurvivor", ordinal }, "Recovering", message),
+        ...(inFlight && { operation: inFlight }),
+      };
+    if (backup.state === "Pending")
+      return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
+    if (backup.state !== "Verified")
+      return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${again}`);
+    // The quorum was back between two looks.
+    if (backup.revision < process.revision)
+      return blocked(observation, `${name} has taken writes since EtcdBackup ${backup.name}; ${again}`);
+  }
+  return undefined;
+}
+
+/** A member that has just come back may have the newest data, or complete the quorum. */
+function awaitStarting({ pods, latched, nowMs }: Observation): Decision | undefined {
+  const starting = pods.find(({ name, process }) => {
+    const since = latched.members?.find((row) => row.name === name && row.phase === "Waiting")?.lastTransitionTime;
+    return process.kind === "Starting" && (since === undefined || nowMs - Date.parse(since) < STARTING_LIMIT_MS);
+  });
+  if (!starting) return undefined;
+  const message = `${starting.name} is starting and may have data: the recovery waits up to two minutes for it`;
+  return wait("Recovering", message, RETRY_MS.process, latched.operation);
+}
+
+function begin(observation: Observation, { name, ordinal, process }: Survivor): Decision {
+  const message = `the cluster is rebuilt from revision ${String(process.revision)} of ${name}: all pods are stopped first`;
+  const founding = operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
+  const volumes = unreadVolumes(observation);
+  const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;
+  return act(step, "Recovering", message, founding);
+}
+
+function blocked({ latched }: Observation, why: string): Decision {
+  return wait("RecoveryBlocked", `the recovery cannot begin: ${why}`, RETRY_MS.pod, latched.operation);
+}

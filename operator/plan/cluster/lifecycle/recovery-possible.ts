@@ -1,0 +1,61 @@
+import type { ClusterReason } from "../../../types/condition-reason.ts";
+import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
+import type { Decision } from "../decision.ts";
+import { complaint, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
+import type { Observation } from "../observation.ts";
+import { serves } from "../quorum.ts";
+import { type Survivor, majoritySurvives, runningMembers, survivors } from "./survivors.ts";
+
+/** `status.quorumLostAt`. It names one outage, which lasts until a member is seen to serve. */
+export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
+  const { latched, cluster, nowMs } = observation;
+  if (serves(observation)) return undefined;
+  const isLost = latched.clusterId !== undefined && cluster.wanted > 0 && reason !== "Resuming";
+  return latched.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
+}
+
+/** Says which members the cluster could be rebuilt from, what that would lose, and what to write. */
+export function recoveryPossible(
+  observation: Observation,
+  decision: Decision,
+): ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason } {
+  const type = "RecoveryPossible";
+  const lostAt = quorumLostAt(observation, decision);
+  if (lostAt === undefined)
+    return { type, status: "False", reason: "QuorumHealthy", message: "there is nothing to recover from" };
+  if (observation.replacement?.begun)
+    return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
+  const all = survivors(observation);
+  const [best] = all;
+  if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivor(observation) };
+  if (majoritySurvives(observation)) {
+    const message = `${all.map(({ name }) => name).join(", ")} run: they are to find each other, and nothing is lost`;
+    return { type, status: "False", reason: "QuorumLost", message };
+  }
+  const sentences = [
+    ...all.map((survivor) => describe(observation, survivor, lostAt)),
+    ...(observation.recovery?.isCurrent === false ? ["spec.recovery is about another outage and is ignored"] : []),
+    `If the others cannot come back, write spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
+  ];
+  return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+function noSurvivor(observation: Observation): string {
+  const silent = observation.pods.filter((pod) => !hasFreshVolume(pod)).map(({ ordinal }) => ordinal);
+  const complaints = [...silent, ...ordinalsWithoutPod(observation)].map((ordinal) => complaint(observation, ordinal));
+  return complaints.length === 0
+    ? "no volume has a member's data: restore a backup in place"
+    : `no member says what it has yet. Its data may be there: ${complaints.join("; ")}`;
+}
+
+/** Revisions are recorded once a minute, so the loss that is known is a lower bound. */
+function describe(observation: Observation, { name, process }: Survivor, lostAt: string): string {
+  const { members = [] } = observation.latched;
+  const known = [...members, ...runningMembers(observation).map((each) => each.process)];
+  const behind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
+  const contact = members.find((row) => row.name === name)?.lastContactTime ?? lostAt;
+  return (
+    `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; ` +
+    `later revisions would be lost (${behind > 0 ? `at least ${String(behind)}` : "none was seen"})`
+  );
+}

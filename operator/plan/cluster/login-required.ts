@@ -1,0 +1,42 @@
+import { RETRY_MS, act, operation, wait } from "./decide.ts";
+import type { Decision } from "./decision.ts";
+import { complaint } from "./member-pod.ts";
+import type { Observation } from "./observation.ts";
+import { survivesRestart } from "./lifecycle/restart-outdated.ts";
+
+/** What the operator cannot do, and what a person can. */
+const WITHOUT_LOGIN =
+  "authentication is on, and the operator has no login: no member is added, removed, replaced or restarted, and no " +
+  "backup is taken; to let it go on write spec.tls.mode: Optional, with which it logs in by certificate, or type " +
+  "etcdctl --user root auth disable";
+
+/** The pods that serve, as far as anybody can see who has not logged in. */
+export function servingBehindLogin({ pods }: Observation): readonly string[] {
+  return pods.flatMap(({ name, process }) => (process.kind === "LoginRequired" && process.healthy ? [name] : []));
+}
+
+/**
+ * Members that take certificates tell the operator all that it needs: they are restarted one by one without a login, as long as all serve. So a snapshot that was taken with authentication on can be restored into members without TLS.
+ */
+export function restartForLogin(observation: Observation): Decision | undefined {
+  const { cluster, statefulSet, pods } = observation;
+  if (cluster.tls.isAhead !== true || !statefulSet?.templateObserved) return undefined;
+  const doServe = pods.every(({ ready, terminating, process }) => {
+    return ready && !terminating && (process.kind === "LoginRequired" || process.kind === "Running") && process.healthy;
+  });
+  if (!doServe || servingBehindLogin(observation).length === 0) return undefined;
+  const pod = pods.find((each) => !each.upToDate && survivesRestart(observation, each));
+  if (!pod) return undefined;
+  const message = `${pod.name} is restarted with TLS: authentication is on, and the operator logs in by certificate`;
+  const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
+  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
+}
+
+/** A cluster that serves has a quorum, although nobody tells the operator who is in it. */
+export function loginRequired(observation: Observation): Decision | undefined {
+  const serving = servingBehindLogin(observation);
+  if (serving.length === 0) return undefined;
+  const others = observation.pods.filter(({ name }) => !serving.includes(name));
+  const message = [WITHOUT_LOGIN, ...others.map(({ ordinal }) => complaint(observation, ordinal))].join("; ");
+  return wait("LoginRequired", message, RETRY_MS.person, observation.latched.operation);
+}

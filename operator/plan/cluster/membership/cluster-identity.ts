@@ -1,0 +1,17 @@
+import { RETRY_MS, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import type { Observation } from "../observation.ts";
+
+/** All pods are of one cluster, the one that was latched. If not, two of them exist, and any act may hit the right one. */
+export function clusterIdentity({ pods, latched }: Observation): Decision | undefined {
+  const running = pods.flatMap(({ name, process }) =>
+    "clusterId" in process ? [{ name, id: process.clusterId }] : [],
+  );
+  const ours = latched.clusterId ?? running[0]?.id;
+  const stranger = running.find(({ id }) => id !== ours);
+  if (ours === undefined || !stranger) return undefined;
+  const message =
+    `${stranger.name} runs as part of cluster ${stranger.id}, but this is cluster ${ours}: ` +
+    "nothing is touched until a person has found out which one holds the data";
+  return wait("ClusterIDMismatch", message, RETRY_MS.person, latched.operation);
+}

@@ -1,0 +1,34 @@
+import { podName } from "../../../types/names.ts";
+import { RETRY_MS, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import type { Member } from "../observation.ts";
+import type { Quorate } from "../quorum.ts";
+import { voters } from "../quorum.ts";
+
+/** Changes of members that somebody else has begun, or that nobody can see the end of: no other one begins before. */
+export function othersChanges(observation: Quorate): Decision | undefined {
+  const { members, latched, cluster } = observation;
+  const learner = members.find(({ ordinal, isLearner }) => ordinal === undefined && isLearner);
+  if (learner) return foreign(observation, learner);
+  const ordinals = voters(observation).map((voter) => voter.ordinal);
+  const shared = ordinals.find((ordinal, at) => ordinal !== undefined && ordinals.indexOf(ordinal) !== at);
+  if (shared === undefined) return undefined;
+  const message = `the cluster has yet to leave the joint configuration that replaces ${podName(cluster.name, shared)}`;
+  return wait("ReplacingMember", message, RETRY_MS.process, latched.operation);
+}
+
+/**
+ * A voter that is no pod of ours. What is broken is mended beside it, but nothing that could cost the quorum is begun: nobody
+ * here can tell whether it is well.
+ */
+export function strangers(observation: Quorate): Decision | undefined {
+  const stranger = observation.members.find(({ ordinal }) => ordinal === undefined);
+  return stranger && foreign(observation, stranger);
+}
+
+function foreign({ latched, cluster }: Quorate, { id, name }: Member): Decision {
+  const message =
+    `member ${id} (${name === "" ? "unnamed" : name}) has a peer URL that is no pod of ` +
+    `StatefulSet ${cluster.name}: remove it with etcdctl member remove, the operator did not add it`;
+  return wait("ForeignMember", message, RETRY_MS.person, latched.operation);
+}

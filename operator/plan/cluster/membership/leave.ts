@@ -1,0 +1,41 @@
+import { podName } from "../../../types/names.ts";
+import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import type { Decision } from "../decision.ts";
+import { podAt } from "../member-pod.ts";
+import { moveLeader } from "./move-leader.ts";
+import { type Quorate, keepsQuorumWithout, voters } from "../quorum.ts";
+
+/** Time for kube-proxy and load balancers to notice that a pod has left the Service, and for its requests to finish. */
+const DRAIN_MS = 5000;
+
+/**
+ * Voters beyond the wanted size leave, the highest ordinal first. If that one would cost the quorum, one that is dead
+ * anyway may go before it. Whoever leads hands over first.
+ */
+export function leave(observation: Quorate): Decision | undefined {
+  const { cluster } = observation;
+  const leavers = voters(observation)
+    .flatMap(({ id, ordinal }) => (ordinal !== undefined && ordinal >= cluster.wanted ? [{ id, ordinal }] : []))
+    .toSorted((a, b) => b.ordinal - a.ordinal);
+  const [highest] = leavers;
+  if (!highest) return undefined;
+  const leaver = leavers.find(({ id }) => keepsQuorumWithout(observation, id));
+  const name = podName(observation.cluster.name, (leaver ?? highest).ordinal);
+  const leaving = operation(observation, "ScaleDown", name);
+  if (!leaver) {
+    const message = `${name} is to leave, but without it the healthy voters would be no majority`;
+    return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
+  }
+  const handOver = moveLeader(observation, leaver.id, "ScalingDown", leaving);
+  if (handOver) return handOver;
+  const { withdrawnMs = -Infinity } = podAt(observation, leaver.ordinal) ?? {};
+  if (Math.abs(observation.nowMs - withdrawnMs) < DRAIN_MS)
+    return wait(
+      "ScalingDown",
+      `${name} has left the Service; waiting for its clients to move`,
+      RETRY_MS.process,
+      leaving,
+    );
+  const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
+  return act(step, "ScalingDown", `${name} leaves the cluster`, { ...leaving, memberId: leaver.id });
+}

@@ -1,0 +1,192 @@
+import type { ClusterReason } from "../../../types/condition-reason.ts";
+import type { ConditionUpdate } from "../../../types/condition.ts";
+import type { ClusterConditionType } from "../../../types/etcd-cluster.ts";
+import type { Decision } from "../decision.ts";
+import { loginRequired, servingBehindLogin } from "../login-required.ts";
+import { complaint, isHealthy, leaderOf } from "../member-pod.ts";
+import type { Observation, Process } from "../observation.ts";
+import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
+import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
+import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
+
+type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
+
+/** Nothing is left to do. */
+const AT_REST: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated"]);
+/** What stands still until a person, or fate, does something about it. */
+export const STALLED: ReadonlySet<ClusterReason> = new Set([
+  "LoginRequired",
+  "TlsNeeded",
+  "QuorumLost",
+  "RecoveryBlocked",
+  "BootstrapInterrupted",
+  "AdoptionBlocked",
+  "RestoreFailed",
+  "RolloutStalled",
+  "RolloutBlocked",
+  "MembershipBlocked",
+  "ForeignVolume",
+  "ForeignMember",
+  "RemovedMember",
+  "ClusterIDMismatch",
+  "LearnerStuck",
+]);
+/** What is wrong with a cluster although its voters may all be well. */
+export const WRONG: ReadonlySet<ClusterReason> = new Set([
+  "BootstrapInterrupted",
+  "AdoptionBlocked",
+  "RestoreFailed",
+  "RolloutStalled",
+  "ForeignVolume",
+  "ForeignMember",
+  "RemovedMember",
+  "ClusterIDMismatch",
+  "LearnerStuck",
+  "FinalBackupFailed",
+]);
+
+/** The cluster's conditions, but for those about backups. */
+export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
+  return [
+    ready(observation, decision),
+    available(observation),
+    progressing(observation, decision),
+    degraded(observation, decision),
+    quorumHealthy(observation),
+    recoveryPossible(observation, decision),
+    hibernated(observation),
+    paused(observation),
+  ];
+}
+
+/** While the operator is told to leave a cluster alone, only whether it serves counts. */
+function ready(observation: Observation, decision: Decision): Update {
+  const type = "Ready";
+  const { reason } = decision;
+  const isSettled = (AT_REST.has(reason) && !refused(observation, reason)) || reason === "Paused";
+  if (!isSettled) return { ...progressing(observation, decision), type, status: "False" };
+  const serving = available(observation);
+  return isAsleep(observation) ? { ...serving, type, status: "True" } : { ...serving, type };
+}
+
+function available(observation: Observation): Update {
+  const type = "Available";
+  const readers = observation.pods.filter(
+    ({ process }) => "healthy" in process && process.healthy && !isLearner(process),
+  );
+  if (isAsleep(observation)) return { type, status: "False", reason: "Hibernated", message: ASLEEP };
+  if (observation.latched.clusterId === undefined && readers.length === 0)
+    return { type, status: "False", reason: "NotFounded", message: "the cluster has no first member yet" };
+  const full = readers.find(
+    ({ process }) => process.kind === "Running" && process.errors.some((error) => error.includes("NOSPACE")),
+  );
+  if (full) {
+    const message = `${full.name} has reached spec.server.quotaBackendBytes: compact and defragment, or raise it, then disarm the alarm (etcdctl alarm disarm)`;
+    return { type, status: "False", reason: "NoSpace", message };
+  }
+  if (readers.length > 0) {
+    const message = `a linearizable read succeeds on ${readers.map(({ name }) => name).join(", ")}`;
+    return { type, status: "True", reason: "ClusterAvailable", message };
+  }
+  const quorum = quorumHealthy(observation);
+  if (quorum.status === "False") return { ...quorum, type };
+  const reason = leaderOf(observation) ? "MemberUnhealthy" : "NoLeader";
+  return { type, status: "False", reason, message: "no member answers a linearizable read" };
+}
+
+function isLearner(process: Process): boolean {
+  return process.kind === "Running" && process.isLearner;
+}
+
+/** What is refused comes first: the rest may go on, and still the cluster does not become what the spec says. */
+function progressing(observation: Observation, { step, reason, message }: Decision): Update {
+  const refusal = refused(observation, reason);
+  if (refusal) {
+    const isTold = step.kind === "None" || reason === "ObjectRefused";
+    const told = isTold ? refusal.message : `${refusal.message}; meanwhile: ${message}`;
+    return { type: "Progressing", status: "False", reason: refusal.reason, message: told };
+  }
+  // An object that is applied on the way says nothing about the course that the cluster is on.
+  const isWaiting = step.kind === "Wait" || step.kind === "ApplyObject";
+  const isAtRest =
+    step.kind === "None" || AT_REST.has(reason) || (STALLED.has(reason) && isWaiting) || reason === "MemberUnhealthy";
+  return { type: "Progressing", status: isAtRest ? "False" : "True", reason, message };
+}
+
+function degraded(observation: Observation, { reason, message }: Decision): Update {
+  const type = "Degraded";
+  const sick = voters(observation).filter((voter) => !isHealthy(observation, voter));
+  const isAwake = !isAsleep(observation) && observation.latched.clusterId !== undefined;
+  if (WRONG.has(reason)) return { type, status: "True", reason, message };
+  const quorum = quorumHealthy(observation);
+  if (isAwake && quorum.status === "False") return { ...quorum, type, status: "True" };
+  const closed = hasQuorum(observation) ? undefined : loginRequired(observation);
+  if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
+  if (isAwake && sick.length > 0) {
+    const complaints = sick.map(({ id, ordinal }) =>
+      ordinal === undefined ? `member ${id} is no pod of this cluster` : complaint(observation, ordinal),
+    );
+    return { type, status: "True", reason: "MemberUnhealthy", message: complaints.join("; ") };
+  }
+  const refusal = refused(observation, reason);
+  if (refusal) return { type, status: "True", ...refusal };
+  return { type, status: "False", reason: "AllMembersHealthy", message: "every member that there is does its part" };
+}
+
+function refused(
+  observation: Observation,
+  reason: ClusterReason,
+): { readonly reason: ClusterReason; readonly message: string } | undefined {
+  const refusals = seriousRefusals(observation);
+  if (refusals.length === 0 || reason === "Paused") return undefined;
+  const isForeign = refusals.some((refusal) => refusal.reason === "ForeignObject");
+  return { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: refusalText({ refusals }) };
+}
+
+function quorumHealthy(observation: Observation): Update {
+  const type = "QuorumHealthy";
+  if (isAsleep(observation)) return { type, status: "False", reason: "Hibernated", message: ASLEEP };
+  if (hasQuorum(observation))
+    return { type, status: "True", reason: "QuorumHealthy", message: quorumText(observation) };
+  const serving = servingBehindLogin(observation);
+  if (serving.length > 0) {
+    const message = `a quorum agrees on a read through ${serving.join(", ")}`;
+    return { type, status: "True", reason: "QuorumHealthy", message };
+  }
+  return observation.latched.clusterId === undefined
+    ? { type, status: "False", reason: "NotFounded", message: "the cluster has no first member yet" }
+    : { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
+}
+
+function quorumText(observation: Observation): string {
+  const all = voters(observation);
+  if (all.length > 0) return `${String(healthyVoters(observation).length)} of ${String(all.length)} voters are healthy`;
+  const silent = observation.pods
+    .filter(({ process }) => process.kind !== "Running")
+    .map(({ ordinal }) => complaint(observation, ordinal));
+  return ["no member answers with a quorum behind it", ...silent].join("; ");
+}
+
+const ASLEEP = "spec.replicas is 0: no pods run, the data are kept";
+
+function isAsleep({ cluster, pods }: Observation): boolean {
+  return cluster.wanted === 0 && pods.length === 0;
+}
+
+function hibernated(observation: Observation): Update {
+  const type = "Hibernated";
+  if (isAsleep(observation)) return { type, status: "True", reason: "Hibernated", message: ASLEEP };
+  return { type, status: "False", reason: "Running", message: "spec.replicas is not 0, or pods still run" };
+}
+
+function paused({ cluster }: Observation): Update {
+  const type = "Paused";
+  return cluster.paused
+    ? {
+        type,
+        status: "True",
+        reason: "Paused",
+        message: "spec.paused is set: nothing is changed, the status is kept up to date",
+      }
+    : { type, status: "False", reason: "NotPaused", message: "spec.paused is not set" };
+}

@@ -1,0 +1,38 @@
+import { findCondition, type Condition } from "../../../types/condition.ts";
+
+/** Reasons that last until a person acts, and that have no Warning event of their own. */
+const NEEDS_ACTION: ReadonlySet<string> = new Set([
+  "TlsNeeded",
+  "RolloutBlocked",
+  "SurvivorFound",
+  "JobRefused",
+  "ClusterRefused",
+  "FailedCreate",
+  "StoreNotFound",
+  "StoreRefused",
+  "StoreUnreachable",
+  "InvalidSchedule",
+  "LastBackupFailed",
+]);
+
+/** The event that reports the conditions that one status update has changed. */
+export interface ConditionEvent {
+  readonly reason: "ConditionChanged" | "ActionNeeded";
+  readonly note: string;
+}
+
+/** Undefined if no condition has another status or reason. The note lists all changes first, because long notes are cut. */
+export function conditionEvent(
+  before: readonly Condition[] = [],
+  now: readonly Condition[] = [],
+): ConditionEvent | undefined {
+  const changed = now.filter(({ type, status, reason }) => {
+    const earlier = findCondition(before, type);
+    return earlier?.status !== status || earlier.reason !== reason;
+  });
+  const urgent = changed.find(({ reason }) => NEEDS_ACTION.has(reason));
+  const main = urgent ?? changed[0];
+  if (!main) return undefined;
+  const changes = changed.map(({ type, status, reason }) => `${type}=${status} (${reason})`).join(", ");
+  return { reason: urgent ? "ActionNeeded" : "ConditionChanged", note: `${changes}: ${main.message}` };
+}

@@ -1,0 +1,116 @@
+import { timestamp } from "../../../types/condition.ts";
+import type { MemberStatus } from "../../../types/etcd-cluster-status.ts";
+import { podName } from "../../../types/names.ts";
+import { complaint, dataOf, isHealthy, leaderOf, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import type { Member, Observation, Pod } from "../observation.ts";
+
+/**
+ * `status.members`: one row for each pod and for each member without one, by ordinal. Where a successor shares a pod with
+ * the voter that it replaces, the row is the successor's, whose process it is.
+ */
+export function memberTable(observation: Observation, previous: readonly MemberStatus[] = []): readonly MemberStatus[] {
+  const { pods, members = [], cluster } = observation;
+  const ordinals = new Set([...pods, ...members].flatMap(({ ordinal }) => (ordinal === undefined ? [] : [ordinal])));
+  // Without a quorum there is no member list, and a member whose pod is gone would lose its row.
+  if (!observation.members && observation.latched.clusterId !== undefined)
+    for (const ordinal of ordinalsWithoutPod(observation)) ordinals.add(ordinal);
+  return [...ordinals]
+    .toSorted((a, b) => a - b)
+    .map((ordinal) => {
+      const name = podName(cluster.name, ordinal);
+      const before = previous.find((earlier) => earlier.name === name);
+      return row(observation, ordinal, name, before);
+    });
+}
+
+function row(observation: Observation, ordinal: number, name: string, before: MemberStatus | undefined): MemberStatus {
+  const pod = podAt(observation, ordinal);
+  const member = memberAt(observation, ordinal);
+  const phase = phaseOf(pod);
+  const healthy = member ? isHealthy(observation, member) : servesBehindLogin(pod);
+  const role = member && roleOf(observation, member);
+  // Who the members are is not known without a quorum: what was known stays.
+  const id = member?.id ?? (observation.members ? undefined : (before?.id ?? (pod && dataOf(pod))));
+  const lastTransitionTime = before?.phase === phase ? before.lastTransitionTime : timestamp(observation.nowMs);
+  return {
+    name,
+    ...(id !== undefined && { id }),
+    ...(role && { role }),
+    phase,
+    healthy,
+    ...(!healthy && before && lastKnown(observation, before)),
+    ...runningFields(pod),
+    ...(!healthy && { message: complaint(observation, ordinal) }),
+    ...(lastTransitionTime !== undefined && { lastTransitionTime }),
+  };
+}
+
+/** What a recovery needs to know of a member that is out of touch. */
+function lastKnown({ members, nowMs }: Observation, before: MemberStatus): Partial<MemberStatus> {
+  const lastContactTime = before.healthy ? timestamp(nowMs) : before.lastContactTime;
+  return {
+    ...(lastContactTime !== undefined && { lastContactTime }),
+    ...(!members && before.revision !== undefined && { revision: before.revision }),
+  };
+}
+
+function memberAt({ members = [] }: Observation, ordinal: number): Member | undefined {
+  const there = members.filter((member) => member.ordinal === ordinal);
+  return there.find(({ isLearner }) => isLearner) ?? there[0];
+}
+
+function servesBehindLogin(pod: Pod | undefined): boolean {
+  return pod?.process.kind === "LoginRequired" && pod.process.healthy;
+}
+
+function phaseOf(pod: Pod | undefined): MemberStatus["phase"] {
+  if (!pod) return "Missing";
+  switch (pod.process.kind) {
+    case "LoginRequired":
+    case "Running":
+      return "Running";
+    case "Unreachable":
+      return "Unreachable";
+    case "Waiting":
+    case "Starting":
+      return "Waiting";
+  }
+}
+
+function roleOf(observation: Observation, member: Member): NonNullable<MemberStatus["role"]> {
+  if (member.isLearner) return "Learner";
+  return leaderOf(observation)?.id === member.id ? "Leader" : "Follower";
+}
+
+function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
+  const process = pod?.process;
+  if (process?.kind !== "Running") return {};
+  const { version, dbSize, dbSizeInUse, revision, raftTerm, raftIndex } = process;
+  return {
+    ...(version !== "" && { version }),
+    dbSizeBytes: dbSize,
+    dbSizeInUseBytes: dbSizeInUse,
+    revision,
+    raftTerm,
+    raftIndex,
+  };
+}
+
+/** The rows with the numbers of before where only those have moved: they grow all the time, and nobody is to be woken for it. */
+export function withOldNumbers(
+  rows: readonly MemberStatus[],
+  previous: readonly MemberStatus[] = [],
+): readonly MemberStatus[] {
+  return rows.map((now) => {
+    const before = previous.find(({ name }) => name === now.name);
+    if (before?.phase !== "Running" || now.phase !== "Running") return now;
+    const { dbSizeBytes, dbSizeInUseBytes, revision, raftIndex } = before;
+    return {
+      ...now,
+      ...(dbSizeBytes !== undefined && { dbSizeBytes }),
+      ...(dbSizeInUseBytes !== undefined && { dbSizeInUseBytes }),
+      ...(revision !== undefined && { revision }),
+      ...(raftIndex !== undefined && { raftIndex }),
+    };
+  });
+}

@@ -1,0 +1,109 @@
+import { findCondition, isTrue } from "../../types/condition.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { podName, restoreJobName } from "../../types/names.ts";
+import { clipped } from "../backup/backup-message.ts";
+import type { JobTrouble } from "../backup/job-outcome.ts";
+import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
+
+/** So long a seed that is in trouble (no store, no node, no image) is waited for. */
+const TROUBLE_LIMIT_MS = 3_600_000;
+
+/** Follows a restore whose cluster has begun with it, until that is complete. */
+export function followRestore(observation: RestoreObservation, cluster: EtcdCluster): RestoreStep {
+  const { restore, fetch } = observation;
+  const { status, metadata } = cluster;
+  const fetched = fetch.kind === "Restored" ? fetch.revision : undefined;
+  const revision = fetched ?? restore.status?.restoredRevision ?? knownRevision(observation);
+  const known = {
+    clusterUid: metadata.uid,
+    ...(revision !== undefined && { restoredRevision: revision }),
+  };
+  if (status?.clusterID === undefined) return founding(observation, cluster, known);
+  if (isComplete(cluster)) return { kind: "Complete", ...known };
+  const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members serve`;
+  return {
+    kind: "Wait",
+    phase: "Joining",
+    reason: "Joining",
+    message: `${metadata.name}: ${joined}${progressOf(cluster)}`,
+    ...known,
+  };
+}
+
+/** A claim that was replaced after the cluster had begun no longer says what it was filled with. */
+function knownRevision({ restore, cluster, fetch }: RestoreObservation): number | undefined {
+  const isFounded = cluster?.status?.clusterID !== undefined || fetch.kind === "Restored";
+  // In place, revisions go on above those of the former data.
+  return isFounded && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
+}
+
+function founding(
+  { nowMs, fetch }: RestoreObservation,
+  cluster: EtcdCluster,
+  known: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
+): RestoreStep {
+  const { name } = cluster.metadata;
+  const [seed, job] = [podName(name, 0), restoreJobName(name)];
+  const degraded = findCondition(cluster.status?.conditions, "Degraded");
+  if (degraded?.status === "True" && degraded.reason === "ForeignVolume")
+    return fail(cluster, { reason: "VolumeOccupied", message: degraded.message });
+  switch (fetch.kind) {
+    case "Failed":
+      return fail(cluster, fetch);
+    case "NotBegun": {
+      const begun = cluster.status?.restoring ? "stops" : "is made";
+      return fetching(`EtcdCluster ${name} ${begun}; a Job is to fetch the snapshot${progressOf(cluster)}`, known);
+    }
+    case "Running": {
+      const { trouble } = fetch;
+      if (!trouble) return fetching(`the Job ${job} fills the volume of ${seed} with the snapshot`, known);
+      if (nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
+        return fail(cluster, { ...trouble, message: `for an hour in vain: ${trouble.message}` });
+      return {
+        ...fetching(`the Job ${job} tries again to fetch the snapshot: ${trouble.message}`, known),
+        reason: trouble.reason,
+      };
+    }
+    case "Restored":
+      return {
+        kind: "Wait",
+        phase: "Seeding",
+        reason: "Seeding",
+        message: `${seed} has the data and is to found the cluster${progressOf(cluster)}`,
+        ...known,
+      };
+  }
+}
+
+function begunMs({ metadata, status }: EtcdCluster): number {
+  return Date.parse(status?.restoring?.startedAt ?? metadata.creationTimestamp ?? "");
+}
+
+function fetching(
+  message: string,
+  known: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
+): { readonly kind: "Wait" } & RestoreProgress {
+  return { kind: "Wait", phase: "Fetching", reason: "Fetching", message, ...known };
+}
+
+/** What was made stays, for whoever wants to see why; only a person deletes it. Where there were data before, they count again. */
+function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobTrouble): RestoreStep {
+  const isReturnable = status?.restoring?.formerClusterID !== undefined && !status.seed;
+  const left = isReturnable
+    ? `EtcdCluster ${name} goes on with the data that it had`
+    : status?.restoring
+      ? `EtcdCluster ${name} has no data to go back to: write another EtcdRestore with inPlace: true`
+      : `EtcdCluster ${name}, which was made for it, has no data: delete it and its claims, then write another EtcdRestore`;
+  return { kind: "Fail", reason, message: `${clipped(message)}. ${left}` };
+}
+
+function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
+  const isSeen = status?.observedGeneration === metadata.generation && status?.restoring === undefined;
+  const isWhole = status?.voters === spec.replicas && status.readyReplicas === spec.replicas;
+  return isSeen && isWhole && isTrue(status.conditions, "Available");
+}
+
+function progressOf({ status }: EtcdCluster): string {
+  const progressing = findCondition(status?.conditions, "Progressing");
+  return progressing ? ` (${progressing.message})` : "";
+}

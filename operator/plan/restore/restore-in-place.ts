@@ -1,0 +1,89 @@
+import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
+import { isTrue } from "../../types/condition.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { followRestore } from "./follow-restore.ts";
+import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
+import type { RestoreSnapshot } from "./restore-source.ts";
+
+/**
+ * Decides about a restore into an EtcdCluster that there is. The cluster is asked for it when the snapshot has been read to its
+ * end, and does the rest itself: it does not stop for a backup that is not there, or not whole.
+ */
+export function restoreInPlace(observation: RestoreObservation): RestoreStep {
+  const { restore, cluster } = observation;
+  const { spec, status, metadata } = restore;
+  const name = spec.clusterName;
+  const known = status?.clusterUID;
+  const isGoing = cluster?.metadata.deletionTimestamp !== undefined;
+  const hasBegun = cluster !== undefined && lifeOf(cluster) === lifeAfter(cluster.metadata.uid, metadata.uid);
+  // First, because a namespace restore may create this object before the EtcdCluster.
+  if (!hasBegun && observation.recorded.includes(metadata.name)) return { kind: "Skip" };
+  if (!cluster || isGoing || (known ?? cluster.metadata.uid) !== cluster.metadata.uid) return gone(name, known);
+  if (hasBegun) return onceRecorded(observation, followRestore(observation, cluster));
+  if (!status?.snapshot) return sourceStep(observation);
+  const { snapshot } = status;
+  if (snapshot.member !== undefined && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
+    const message =
+      `${snapshot.key} is what ${snapshot.member} had while EtcdCluster ${name} had no quorum, and the quorum is back: ` +
+      "nothing was touched. To go back to that snapshot all the same, name it with source.snapshot";
+    return { kind: "Fail", reason: "QuorumReturned", message };
+  }
+  if (known === undefined) {
+    const unchecked = checkFirst(observation, snapshot);
+    if (unchecked) return unchecked;
+  }
+  const obstacle = obstacleOf(cluster);
+  const message = `EtcdCluster ${name} is asked to stop, and to begin again with ${snapshot.key}`;
+  return {
+    kind: "Wait",
+    phase: "Fetching",
+    reason: obstacle === undefined ? "Stopping" : "ClusterNotReady",
+    message: obstacle === undefined ? message : `${message}: ${obstacle}`,
+    clusterUid: cluster.metadata.uid,
+  };
+}
+
+/** A restore that completed without its record would run again if it were created anew. */
+function onceRecorded({ restore, recorded }: RestoreObservation, step: RestoreStep): RestoreStep {
+  if (step.kind !== "Complete" || recorded.includes(restore.metadata.name)) return step;
+  const message = "waiting until the cluster has recorded this restore on its claims";
+  return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
+}
+
+function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {
+  const checking = `a Job reads ${snapshot.key} to its end before the cluster stops`;
+  switch (check.kind) {
+    case "Missing":
+      return { kind: "Check", snapshot };
+    case "Terminating":
+      return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
+    case "Running": {
+      const { reason = "CheckingBackup", message = "" } = check.trouble ?? {};
+      const words = check.trouble ? `${checking}, and tries again: ${message}` : checking;
+      return { kind: "Wait", phase: "Validating", reason, message: words };
+    }
+    case "Succeeded":
+      return undefined;
+    case "Failed":
+      return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was touched` };
+  }
+}
+
+function gone(name: string, clusterUid: string | undefined): RestoreStep {
+  if (clusterUid !== undefined)
+    return {
+      kind: "Fail",
+      reason: "ClusterDeleted",
+      message: `EtcdCluster ${name} was deleted before the restore was complete`,
+    };
+  const message = `there is no EtcdCluster ${name} to restore into: leave spec.inPlace out, and it is made`;
+  return { kind: "Fail", reason: "ClusterNotFound", message };
+}
+
+/** What keeps the cluster from beginning with it. */
+function obstacleOf({ spec, status }: EtcdCluster): string | undefined {
+  if (spec.paused) return "it is paused, and begins when spec.paused is false";
+  if (spec.replicas === 0) return "it is scaled to 0, and begins when it has replicas";
+  if (status?.restoring) return "another restore into it is under way";
+  return status?.clusterID === undefined ? "it has no data yet that could be replaced" : undefined;
+}

@@ -1,0 +1,131 @@
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
+import type { FoundBackup } from "../../types/job-result.ts";
+import { finalBackupName } from "../../types/names.ts";
+import type { JobOutcome } from "../backup/job-outcome.ts";
+
+/** A restore that names something which is made in the same breath has so long to see it. */
+const MISSING_LIMIT_MS = 30_000;
+
+/** The snapshot that a restore begins with. */
+export type RestoreSnapshot = NonNullable<EtcdRestoreStatus["snapshot"]>;
+
+/** What the source of a restore turns out to be. */
+export type ResolvedSource =
+  /** `found`: what to tell people who have not named the backup themselves. */
+  | { readonly kind: "Resolved"; readonly snapshot: RestoreSnapshot; readonly found?: string }
+  /** A Job has to look into the store, or once more, because nobody knows what the last one has found. */
+  | { readonly kind: "Search" | "SearchAgain" }
+  | { readonly kind: "Wait" | "Fail"; readonly reason: string; readonly message: string };
+
+/** What is there of what a restore names. */
+export interface RestoreSourceObjects {
+  readonly nowMs: number;
+  readonly backup: EtcdBackup | undefined;
+  /** Whether there is a store of that name. */
+  readonly hasStore: (name: string) => boolean;
+  /** The Job that looks for a cluster's newest backup. */
+  readonly search: JobOutcome;
+}
+
+/** Finds out which snapshot a restore is about. Whether it is one, and intact, the pod sees that fetches it. */
+export function restoreSource(restore: EtcdRestore, objects: RestoreSourceObjects): ResolvedSource {
+  const { backupRef, snapshot, latest } = restore.spec.source;
+  if (latest) return ofSearch(restore, latest, objects);
+  if (snapshot) return inStore(restore, { storeRef: snapshot.storeRef, key: snapshot.key }, objects);
+  if (!backupRef)
+    return { kind: "Fail", reason: "NoSource", message: "spec.source names neither a backup nor a snapshot" };
+  const { backup } = objects;
+  if (!backup) return missing(restore, "BackupNotFound", `there is no EtcdBackup ${backupRef.name}`, objects.nowMs);
+  if (backup.metadata.deletionTimestamp !== undefined)
+    return { kind: "Fail", reason: "BackupNotFound", message: `EtcdBackup ${backupRef.name} is being deleted` };
+  return ofBackup(restore, backup, objects);
+}
+
+function ofSearch(
+  restore: EtcdRestore,
+  { storeRef }: NonNullable<EtcdRestore["spec"]["source"]["latest"]>,
+  objects: RestoreSourceObjects,
+): ResolvedSource {
+  const { search } = objects;
+  const reason = "SearchingBackup";
+  switch (search.kind) {
+    case "Missing":
+      if (objects.hasStore(storeRef.name)) return { kind: "Search" };
+      return missing(restore, "StoreNotFound", `there is no EtcdBackupStore ${storeRef.name}`, objects.nowMs);
+    case "Terminating":
+      return { kind: "Wait", reason, message: "the newest backup is looked for once more" };
+    case "Running": {
+      const looking = `a Job looks for the newest backup in EtcdBackupStore ${storeRef.name}`;
+      const { trouble } = search;
+      if (!trouble) return { kind: "Wait", reason, message: looking };
+      return { kind: "Wait", reason: trouble.reason, message: `${looking} and tries again: ${trouble.message}` };
+    }
+    case "Failed":
+      return { kind: "Fail", reason: search.reason, message: search.message };
+    case "Succeeded": {
+      const { result } = search;
+      if (result?.ok !== true || result.command !== "backup-find") return { kind: "SearchAgain" };
+      const { key, sha256, revision, clusterID } = result;
+      return { kind: "Resolved", snapshot: { storeRef, key, sha256, revision, clusterID }, found: wordsOf(result) };
+    }
+  }
+}
+
+function wordsOf({ key, revision, completedAt, others }: FoundBackup): string {
+  const newest = `the newest backup is ${key} with revision ${String(revision)}, complete at ${completedAt}`;
+  if (others.length === 0) return newest;
+  return `${newest}; other clusters had the same name and have backups, too: to restore one of them, write source.latest.clusterUID: ${others.join(" or ")}`;
+}
+
+function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSourceObjects): ResolvedSource {
+  const { name } = backup.metadata;
+  const { key, sha256, revision, clusterID, message = "" } = backup.status ?? {};
+  switch (backup.status?.phase) {
+    case undefined:
+    case "Pending":
+    case "Running":
+      return {
+        kind: "Wait",
+        reason: "BackupNotComplete",
+        message: `EtcdBackup ${name} is not complete yet: ${message}`,
+      };
+    case "Failed": {
+      const failed = `EtcdBackup ${name} failed, there is nothing to restore: ${message}`;
+      return { kind: "Fail", reason: "BackupFailed", message: failed };
+    }
+    case "Completed":
+    case "Verified":
+      return inStore(
+        restore,
+        {
+          storeRef: backup.spec.storeRef,
+          key: key ?? "",
+          ...(sha256 !== undefined && { sha256 }),
+          ...(revision !== undefined && { revision }),
+          ...(clusterID !== undefined && { clusterID }),
+          ...(backup.spec.member !== undefined && !isFinal(backup) && { member: backup.spec.member }),
+        },
+        objects,
+      );
+  }
+}
+
+/** The last backup of a deleted cluster names a member, but lacks no write of the others. */
+function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
+  return metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
+}
+
+function inStore(restore: EtcdRestore, snapshot: RestoreSnapshot, objects: RestoreSourceObjects): ResolvedSource {
+  const { name } = snapshot.storeRef;
+  if (objects.hasStore(name)) return { kind: "Resolved", snapshot };
+  return missing(restore, "StoreNotFound", `there is no EtcdBackupStore ${name}`, objects.nowMs);
+}
+
+function missing({ metadata, status }: EtcdRestore, reason: string, what: string, nowMs: number): ResolvedSource {
+  const message = `${what} in namespace ${metadata.namespace}`;
+  const sinceMs = Date.parse(status?.startedAt ?? "");
+  const isOver = nowMs - sinceMs >= MISSING_LIMIT_MS;
+  if (isOver) return { kind: "Fail", reason, message: `${message}: make it, and write another EtcdRestore` };
+  return { kind: "Wait", reason, message };
+}

@@ -1,0 +1,126 @@
+import { CERTIFICATE_MS, CLOCK_SKEW_MS, DELIVERY_MS, INTRODUCTION_MS, LATEST_MS } from "./certificate-lifetime.ts";
+
+/** When a certificate is valid. */
+export interface Validity {
+  readonly beginMs: number;
+  readonly endMs: number;
+}
+
+/** An authority's certificate. */
+export interface Authority extends Validity {
+  readonly id: string;
+}
+
+/** An authority whose key the operator has. */
+export interface Signer extends Authority {
+  /** Since when all of the cluster's Secrets trust it; Infinity until that is written down. */
+  readonly trustedSinceMs: number;
+}
+
+/** The cluster's authority, and the one that signed before it unless its key is lost. */
+export interface Office {
+  readonly current: Signer;
+  readonly predecessor: Signer | undefined;
+}
+
+/** A Secret with the certificate of a member or a client. */
+export interface Leaf extends Validity {
+  readonly trusted: readonly Authority[];
+  /** Ids of those among them that vouch for it: several may share a key. */
+  readonly issuers: readonly string[];
+}
+
+/** How far a change of authority is. */
+export type AuthorityChange = "Announcing" | "Introducing" | "Retiring";
+
+/**
+ * The order of a change; undefined while there is none.
+ *
+ * 1. Announcing: the new authority goes into every Secret. This ends when it is seen there, never by the clock.
+ * 2. Introducing: members that are away and running programs get time to read it. The predecessor still signs.
+ * 3. Retiring: the new one signs. The former is trusted until all that it signed has expired.
+ */
+export function authorityChange(
+  { current }: Office,
+  leaves: readonly Leaf[],
+  nowMs: number,
+): AuthorityChange | undefined {
+  if (current.trustedSinceMs === Infinity) return "Announcing";
+  if (leaves.every(({ trusted }) => trusted.every(({ id }) => id === current.id))) return undefined;
+  return nowMs < current.trustedSinceMs + INTRODUCTION_MS ? "Introducing" : "Retiring";
+}
+
+/** An authority gets a successor when the certificates that it signs would have to end with it. */
+export function successionMs(authority: Validity): number {
+  return Math.max(twoThirdsMs(authority), authority.endMs - CERTIFICATE_MS);
+}
+
+/** Whether a Secret trusts whoever signs now, and whoever will. */
+export function isTold(office: Office, { trusted }: Leaf, nowMs: number): boolean {
+  return [office.current, signer(office, nowMs)].every(({ id }) => trusted.some((each) => each.id === id));
+}
+
+/** Whether it is time to write down that all Secrets trust the new authority. */
+export function endsAnnouncement(office: Office, leaves: readonly Leaf[], nowMs: number): boolean {
+  return office.current.trustedSinceMs === Infinity && leaves.every((leaf) => isTold(office, leaf, nowMs));
+}
+
+/** Who signs now. A certificate may be needed any day, and running programs trust only what they read when they started. */
+export function signer({ current, predecessor }: Office, nowMs: number): Signer {
+  const isIntroduced = nowMs >= current.trustedSinceMs + INTRODUCTION_MS;
+  return !isIntroduced && predecessor && predecessor.endMs > nowMs + LATEST_MS ? predecessor : current;
+}
+
+/** Whether all who take this certificate take one that is signed now, programs that have run for months among them. */
+export function signsUnnoticed(office: Office, { issuers }: Leaf, nowMs: number): boolean {
+  const { id, trustedSinceMs } = signer(office, nowMs);
+  return issuers.includes(id) || nowMs >= trustedSinceMs + INTRODUCTION_MS;
+}
+
+/** From when members would accept a new certificate in this one's place. It is in the future only if no predecessor can sign. */
+export function replaceableMs(office: Office, { issuers }: Leaf, nowMs: number): number {
+  const { id, trustedSinceMs } = signer(office, nowMs);
+  // Whoever was told of the current authority was told of the signer too.
+  return issuers.includes(id) ? -Infinity : Math.min(trustedSinceMs, office.current.trustedSinceMs) + DELIVERY_MS;
+}
+
+/** A certificate is renewed after two thirds of its life. It waits for a new authority, but never until it expires. */
+export function renewalMs(office: Office | undefined, leaf: Leaf, nowMs: number): number {
+  if (!office) return twoThirdsMs(leaf);
+  const { id, trustedSinceMs } = office.current;
+  const introducedMs = leaf.issuers.includes(id) ? -Infinity : trustedSinceMs + INTRODUCTION_MS;
+  return Math.max(
+    twoThirdsMs(leaf),
+    Math.min(introducedMs, leaf.endMs - LATEST_MS),
+    Math.min(replaceableMs(office, leaf, nowMs), leaf.endMs - DELIVERY_MS),
+  );
+}
+
+/** When a certificate that is signed now ends. What a predecessor signs must not outlast the trust in it. */
+export function expiryMs(office: Office, nowMs: number): number {
+  const by = signer(office, nowMs);
+  const fromMs = by === office.current ? nowMs : Math.min(nowMs, office.current.trustedSinceMs);
+  return Math.min(fromMs + CERTIFICATE_MS, by.endMs);
+}
+
+/**
+ * Whom a Secret that is written now trusts. Of the `known` authorities a former one stays until all that it signed has expired,
+ * for programs keep what they have read, and in any case while one of `shown` is of it.
+ */
+export function toTrust(
+  office: Office,
+  known: readonly Authority[],
+  shown: readonly Leaf[],
+  nowMs: number,
+): readonly Authority[] {
+  const mayBeHeld = nowMs < office.current.trustedSinceMs + CERTIFICATE_MS + 2 * CLOCK_SKEW_MS;
+  const inUse = known.filter(
+    ({ id, endMs }) => endMs > nowMs && (mayBeHeld || shown.some(({ issuers }) => issuers.includes(id))),
+  );
+  const all = [office.current, ...inUse, signer(office, nowMs)];
+  return all.filter(({ id }, at) => all.findIndex((each) => each.id === id) === at);
+}
+
+function twoThirdsMs({ beginMs, endMs }: Validity): number {
+  return beginMs + ((endMs - beginMs) * 2) / 3;
+}

@@ -1,0 +1,36 @@
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user-account.ts";
+import { isLatched } from "./user-step.ts";
+
+/** What the deletion of an EtcdUser does next. */
+export type UserDeletionStep =
+  | { readonly kind: "Wait"; readonly message: string }
+  /** See what etcd has of it. */
+  | { readonly kind: "Look" }
+  | { readonly kind: "Change"; readonly changes: readonly AccountChange[] }
+  /** Let the object go. */
+  | { readonly kind: "Release" };
+
+/**
+ * User and role go before their EtcdUser does: its certificate is good for months. What was never made is not looked for, and
+ * nobody waits for a cluster that goes itself, or is another one by now.
+ */
+export function userDeletionStep(
+  user: EtcdUser,
+  cluster: EtcdCluster | undefined,
+  account?: UserAccount | { readonly trouble: string },
+): UserDeletionStep {
+  if (!cluster || cluster.metadata.deletionTimestamp !== undefined || !isLatched(user, cluster))
+    return { kind: "Release" };
+  const { name } = cluster.metadata;
+  if (cluster.spec.paused) return { kind: "Wait", message: `EtcdCluster ${name} is paused, and still has the user` };
+  if (!account) return { kind: "Look" };
+  if ("trouble" in account)
+    return { kind: "Wait", message: `EtcdCluster ${name} still has the user: ${account.trouble}` };
+  const changes: readonly AccountChange[] = [
+    ...(account.roles ? [{ kind: "DeleteUser" } as const] : []),
+    ...(account.permissions ? [{ kind: "DeleteRole" } as const] : []),
+  ];
+  return changes.length > 0 ? { kind: "Change", changes } : { kind: "Release" };
+}

@@ -1,0 +1,19 @@
+import { setCondition } from "../../types/condition.ts";
+import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
+import type { UserReason } from "../../types/user-reason.ts";
+import { clipped } from "../backup/backup-message.ts";
+
+/** The status of an EtcdUser, which is ready for one reason only. */
+export function userStatus(
+  { metadata: { generation = 0 }, status }: EtcdUser,
+  { reason, message }: { readonly reason: UserReason; readonly message: string },
+  nowMs: number,
+): EtcdUserStatus {
+  const ready = reason === "UserReady" ? "True" : "False";
+  const update = { type: "Ready", status: ready, reason, message: clipped(message) } as const;
+  return {
+    ...status,
+    observedGeneration: generation,
+    conditions: setCondition(status?.conditions, update, generation, nowMs),
+  };
+}

@@ -1,0 +1,126 @@
+import { findCondition } from "../../types/condition.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdUser } from "../../types/etcd-user.ts";
+import type { AccountChange, UserAccount } from "../../types/user-account.ts";
+import { USER_ROLE_PREFIX, userName } from "../../types/user-names.ts";
+import type { UserReason } from "../../types/user-reason.ts";
+import { accountChanges, type WantedAccount } from "./account-changes.ts";
+
+/** Everything that a decision about an EtcdUser rests on. */
+export interface UserObservation {
+  readonly user: EtcdUser;
+  /** The one that it names, if there is one. */
+  readonly cluster: EtcdCluster | undefined;
+  /** Whether the name is the operator's or its members', who let in at their peer ports whoever has a certificate with it. */
+  readonly isReserved: boolean;
+  /** Another EtcdUser that has the same user, and had it first. */
+  readonly rival: string | undefined;
+  readonly wanted: WantedAccount;
+  /** What etcd has. AsWanted: it was so a short while ago, and nothing has changed since that we know of. */
+  readonly account: UserAccount | "AsWanted" | { readonly trouble: string };
+  /** Whether its Secret is there, with a good certificate. */
+  readonly hasSecret: boolean;
+}
+
+/** What is done next for an EtcdUser. Each may be repeated. */
+export type UserStep =
+  /** Nothing can be done until something else has happened. */
+  | { readonly kind: "Wait"; readonly reason: UserReason; readonly message: string }
+  /** It cannot be seen whether all is still well: what the status says stays. */
+  | { readonly kind: "LookAgain" }
+  /** Write into the status which user it is, before there is one: from then on it is known to be ours. */
+  | { readonly kind: "Latch" }
+  /** `isRepair`: it was as wanted, and somebody else has changed it. */
+  | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
+  /** `isSettled`: nothing else is to be done. */
+  | { readonly kind: "WriteSecret"; readonly isSettled: boolean }
+  /** All else is as wanted: see to it that etcd has the password of the Secret. */
+  | { readonly kind: "SetPassword" }
+  | { readonly kind: "None" };
+
+/** What the operator does next for an EtcdUser. */
+export function userStep(observation: UserObservation): UserStep {
+  return refusal(observation) ?? accountStep(observation) ?? secretStep(observation);
+}
+
+function secretStep({ user, account, hasSecret }: UserObservation): UserStep {
+  const hasPassword = user.spec.login === "Password";
+  if (!hasSecret) return { kind: "WriteSecret", isSettled: !hasPassword };
+  return { kind: hasPassword && account !== "AsWanted" ? "SetPassword" : "None" };
+}
+
+/** Whether the user in etcd was made for this EtcdUser, in this cluster. */
+export function isLatched({ status }: EtcdUser, cluster: EtcdCluster): boolean {
+  return status?.user !== undefined && status.clusterUID === cluster.metadata.uid;
+}
+
+function refusal({ user, cluster, isReserved, rival }: UserObservation): UserStep | undefined {
+  const name = userName(user);
+  const { name: clusterName } = user.spec.clusterRef;
+  if (isReserved)
+    return wait("NameReserved", `${name} is the operator or a member: write another EtcdUser, with another spec.name`);
+  if (!cluster) return wait("ClusterNotFound", `there is no EtcdCluster ${clusterName}`);
+  if (cluster.metadata.deletionTimestamp !== undefined)
+    return wait("ClusterDeleted", `EtcdCluster ${clusterName} is being deleted`);
+  // It goes on serving whom it knows.
+  if (cluster.spec.paused)
+    return isSettled(user) ? { kind: "LookAgain" } : wait("ClusterPaused", `EtcdCluster ${clusterName} is paused`);
+  if (cluster.spec.tls?.secrets) {
+    const remedy = "make the user with etcdctl, and sign its certificate yourself";
+    return wait(
+      "NoAuthority",
+      `EtcdCluster ${clusterName} has spec.tls.secrets, so the operator signs nothing: ${remedy}`,
+    );
+  }
+  const now = cluster.status?.tls?.mode;
+  if (now === undefined || now === "Disabled") {
+    // Before the operator has looked at a cluster for the first time nobody knows better.
+    const isOnItsWay = (cluster.spec.tls?.mode ?? now ?? "Required") !== "Disabled";
+    const remedy = isOnItsWay
+      ? "they are on their way"
+      : `write spec.tls.mode: Required into EtcdCluster ${clusterName}`;
+    return wait("TlsRequired", `a user logs in by certificate, and not all members take one: ${remedy}`);
+  }
+  if (rival === undefined) return undefined;
+  return wait(
+    "NameTaken",
+    `EtcdUser ${rival} has the user ${name} already: write another EtcdUser, with another spec.name`,
+  );
+}
+
+function accountStep({ user, cluster, wanted, account, hasSecret }: UserObservation): UserStep | undefined {
+  if (account === "AsWanted" || !cluster) return undefined;
+  const wasReady = isSettled(user);
+  if ("trouble" in account) {
+    // It takes no member to sign a certificate, and a cluster may sleep for longer than one lasts.
+    if (!hasSecret && wasReady && isLatched(user, cluster)) return { kind: "WriteSecret", isSettled: false };
+    return wasReady ? { kind: "LookAgain" } : wait("ClusterUnavailable", account.trouble);
+  }
+  const name = userName(user);
+  if (!isLatched(user, cluster)) {
+    // A cluster that was restored has the users of before, who have the operator's roles, perhaps of an EtcdUser of another name.
+    const isSomebodyElses = account.roles?.some((role) => role.startsWith(USER_ROLE_PREFIX)) === false;
+    if (!isSomebodyElses) return { kind: "Latch" };
+    const remedy = `delete it there if nobody needs it (etcdctl user delete '${name}'), or write an EtcdUser with another spec.name`;
+    return wait("UserExists", `etcd has a user ${name} that no EtcdUser has made: ${remedy}`);
+  }
+  const changes = accountChanges(wanted, account);
+  if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
+    const message = `user ${name} or its role was changed in etcd: change it back, or write spec.drift: Repair`;
+    return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isSettled: false };
+  }
+  // A further role may not be there for long, and certificates have to be renewed all the same.
+  const isUsable = changes.every((change) => change.kind === "GiveRole" && change.role !== wanted.roles[0]);
+  if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isSettled: false };
+  return changes.length > 0 ? { kind: "Change", changes, isRepair: wasReady } : undefined;
+}
+
+/** Whether all was as the spec of now says, until somebody else changed it. */
+function isSettled({ metadata, status }: EtcdUser): boolean {
+  const ready = findCondition(status?.conditions, "Ready");
+  return (ready?.status === "True" || ready?.reason === "Drifted") && ready.observedGeneration === metadata.generation;
+}
+
+function wait(reason: UserReason, message: string): UserStep {
+  return { kind: "Wait", reason, message };
+}

@@ -1,0 +1,20 @@
+import type { SnapshotResponse } from "../../proto/gen/rpc_pb.js";
+import { bytesFieldSize, numberFieldSize, WireWriter } from "../../proto/wire.ts";
+
+const TAG = { remainingBytes: 0x10, blob: 0x1a, version: 0x22 } as const;
+const encoder = new TextEncoder();
+
+/**
+ * A piece of a snapshot on the wire, with one copy of its bytes: the generated codec makes three, and a database in memory
+ * three times over keeps the collector of garbage busy. There is no header in it, as in etcd's.
+ */
+export function encodeSnapshotResponse(response: unknown): Uint8Array {
+  const { remainingBytes, blob, version: text } = response as SnapshotResponse;
+  const version = encoder.encode(text);
+  const size = numberFieldSize(remainingBytes) + bytesFieldSize(blob) + bytesFieldSize(version);
+  const writer = new WireWriter(Buffer.allocUnsafe(size));
+  writer.numberField(TAG.remainingBytes, remainingBytes);
+  writer.bytesField(TAG.blob, blob);
+  writer.bytesField(TAG.version, version);
+  return writer.buffer;
+}

@@ -1,0 +1,143 @@
+import { checkTxnPermitted } from "../../apply/key-permissions.ts";
+import { isReadOnly } from "../../apply/txn.ts";
+import type { Caller } from "../../auth/caller.ts";
+import type { Fetching } from "../../mvcc/fetching.ts";
+import { readPoint } from "../../mvcc/point-read.ts";
+import { readRange } from "../../mvcc/range-answer.ts";
+import type { Node } from "../../node/node.ts";
+import type {
+  CompactionResponse,
+  DeleteRangeResponse,
+  KV,
+  PutResponse,
+  RangeRequest,
+  RangeResponse,
+  TxnRequest,
+  TxnResponse,
+} from "../../proto/gen/rpc_pb.js";
+import type { CallContext, Implementation } from "../../rpc/service.ts";
+import type { Access } from "../access.ts";
+import { answerGates, passGate } from "../answer-gates.ts";
+import { completed, completeHeader } from "../header.ts";
+import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts";
+import { rangeStream } from "./range-stream.ts";
+import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
+import { write } from "../write.ts";
+
+/** The KV service: reads at one revision, writes through the log. */
+export function kvService(
+  node: Node,
+  access: Access,
+  limits: { readonly maxTxnOps: number },
+): Implementation<typeof KV> {
+  const rangeFor = (request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> => {
+    if (!access.isEnabled) return range(node, request, call);
+    const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
+    return access.readFor(call, check, () => range(node, request, call));
+  };
+  return {
+    range(request, call) {
+      refuseOnLearner(node, request.serializable);
+      checkRange(request);
+      return timed(node, "Range", () => {
+        const passing = passGate(node, answerGates["/etcdserverpb.KV/Range"](request));
+        return passing ? passing.then(() => rangeFor(request, call)) : rangeFor(request, call);
+      });
+    },
+    rangeStream: (call) => rangeStream(node, access, call),
+    put(request, call) {
+      refuseOnLearner(node);
+      checkPut(request);
+      return write<PutResponse>(node, access, call, { put: request });
+    },
+    deleteRange(request, call) {
+      refuseOnLearner(node);
+      checkDeleteRange(request);
+      return write<DeleteRangeResponse>(node, access, call, { deleteRange: request });
+    },
+    async txn(request, call) {
+      refuseOnLearner(node);
+      const check = node.read(checkTxn(request, limits.maxTxnOps), call);
+      if (check) await check;
+      if (isReadOnly(request)) return timed(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
+      return write<TxnResponse>(node, access, call, { txn: request });
+    },
+    async compact(request, call) {
+      refuseOnLearner(node);
+      await access.requireAdmin(call);
+      const response = await write<CompactionResponse>(node, access, call, { compaction: request });
+      if (request.physical) await node.compactionFinished(Number(request.revision));
+      return response;
+    },
+  };
+}
+
+/** Reads, and observes how long that took. */
+function range(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
+  const startMs = node.clock.monotonicMs();
+  return observing(
+    () => rangeNow(node, request, call),
+    (isAnswered) => {
+      node.tallies.apply.onRange(isAnswered, node.clock.monotonicMs() - startMs);
+    },
+  );
+}
+
+/** Observes how long a whole read takes, with the wait at its gate, if a metric shows that. */
+function timed<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
+  if (!node.machine.compatibility.hasLatencyMetrics) return read();
+  const startMs = node.clock.monotonicMs();
+  return observing(read, (isAnswered) => {
+    node.tallies.requests.observe(type, isAnswered, node.clock.monotonicMs() - startMs);
+  });
+}
+
+function observing<T>(read: () => T | Promise<T>, observe: (isAnswered: boolean) => void): T | Promise<T> {
+  try {
+    const answer = read();
+    if (answer instanceof Promise) return observed(answer, observe);
+    observe(true);
+    return answer;
+  } catch (error) {
+    observe(false);
+    throw error;
+  }
+}
+
+async function observed<T>(answer: Promise<T>, observe: (isAnswered: boolean) => void): Promise<T> {
+  let isAnswered = false;
+  try {
+    const result = await answer;
+    isAnswered = true;
+    return result;
+  } finally {
+    observe(isAnswered);
+  }
+}
+
+function rangeNow(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
+  refuseIfCorrupt(node);
+  // Also small answers wait for a client that does not take them.
+  const point = call.taker?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
+  return point ? completeHeader(node, point) : node.read(answerOf(node, request, call), call);
+}
+
+function* answerOf(node: Node, request: RangeRequest, { taker }: CallContext): Fetching<RangeResponse> {
+  const { mvcc } = node.machine;
+  const answer = completeHeader(node, yield* readRange(mvcc, mvcc, request));
+  // JSON takes several times the size of the message, so over HTTP a response is counted with its copy.
+  yield* answer.encode(taker?.forms === 1);
+  return answer;
+}
+
+async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
+  await passGate(node, answerGates["/etcdserverpb.KV/Txn"](request));
+  if (!access.isEnabled) return readTxnNow(node, request, call);
+  const check = (caller: Caller): void => checkTxnPermitted(node.machine, caller, request);
+  return access.readFor(call, check, () => readTxnNow(node, request, call));
+}
+
+async function readTxnNow(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
+  refuseIfCorrupt(node);
+  return completed(node, await node.read(node.machine.readTxn(request), call), call);
+}

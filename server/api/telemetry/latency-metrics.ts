@@ -1,0 +1,24 @@
+import type { Node } from "../../node/node.ts";
+import type { Metrics } from "../../ports/metrics.ts";
+import { registerRows, seriesOf } from "./metric-rows.ts";
+
+const SEND_LOOP = "etcd_debugging_server_watch_send_loop";
+
+/** The histograms that came with etcd 3.7. */
+export function observeLatencies({ tallies: { requests, watchSending } }: Node, metrics: Metrics): void {
+  metrics.histogramOf("etcd_server_request_duration_seconds", "How long a request took, by type.", () =>
+    requests.all.flatMap(({ operation: type, succeeded, failed }) => [
+      ...seriesOf({ success: "true", type }, succeeded),
+      ...seriesOf({ success: "false", type }, failed),
+    ]),
+  );
+  const { eventsSeconds, perEventSeconds, controlSeconds, progressSeconds } = watchSending;
+  registerRows(metrics, {
+    histograms: [
+      [`${SEND_LOOP}_watch_stream_duration_seconds`, "How long sending a batch of events took.", eventsSeconds],
+      [`${SEND_LOOP}_watch_stream_duration_per_event_seconds`, "How long sending took per event.", perEventSeconds],
+      [`${SEND_LOOP}_control_stream_duration_seconds`, "How long a response without events took.", controlSeconds],
+      [`${SEND_LOOP}_progress_duration_seconds`, "How long a round of progress notices took.", progressSeconds],
+    ],
+  });
+}

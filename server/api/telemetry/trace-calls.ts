@@ -1,0 +1,138 @@
+import type { Compatibility } from "../../base/compatibility.ts";
+import { Fifo } from "../../base/fifo.ts";
+import type { Span, SpanAttributes, Tracer } from "../../ports/tracer.ts";
+import { statusOf } from "../../rpc/fault-status.ts";
+import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
+import { BUG, Code, type Status } from "../../rpc/status.ts";
+import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
+import { WrappedStream } from "../wrapped-stream.ts";
+
+/** Spans of one stream that wait for their answers. Nobody counts their memory, so the oldest one ends early beyond that. */
+const MAX_OPEN_SPANS = 16;
+
+/** What marks the span of a server as failed; other codes are the client's fault (OpenTelemetry's conventions for gRPC). */
+const FAILURES: ReadonlySet<number> = new Set([
+  Code.UNKNOWN,
+  Code.DEADLINE_EXCEEDED,
+  Code.UNIMPLEMENTED,
+  Code.INTERNAL,
+  Code.UNAVAILABLE,
+  Code.DATA_LOSS,
+]);
+
+/** By code. The conventions spell one of them their own way. */
+const CODE_NAMES = new Map<number, string>(Object.entries(Code).map(([name, code]) => [code, name])).set(
+  Code.CANCELED,
+  "CANCELLED",
+);
+
+/** Gives each call that is sampled a span, and within it one for each operation, as etcd does with `--enable-distributed-tracing`. */
+export function traceCalls(
+  methods: readonly BoundMethod[],
+  tracer: Tracer,
+  compatibility: Compatibility,
+): readonly BoundMethod[] {
+  return methods.map((method) => {
+    const begin = (call: CallContext): CallTrace | undefined => {
+      const span = tracer.beginCall(method.path.slice(1), (key) => call.metadata(key));
+      return span && new CallTrace(span, method, compatibility);
+    };
+    if (method.kind === "unary") {
+      const { handle } = method;
+      return {
+        ...method,
+        handle: (request, call) => {
+          const trace = begin(call);
+          if (!trace) return handle(request, call);
+          trace.onRequest(request);
+          return trace.during(call, () => handle(request, call));
+        },
+      };
+    }
+    const { handle } = method;
+    return {
+      ...method,
+      handle: (call: StreamCall<unknown, unknown>) => {
+        const trace = begin(call);
+        return trace ? trace.during(call, () => handle(new TracedStream(call, trace))) : handle(call);
+      },
+    };
+  });
+}
+
+/** The spans of one call. */
+class CallTrace {
+  readonly #span: Span;
+  readonly #method: BoundMethod;
+  readonly #compatibility: Compatibility;
+  readonly #operation: OperationSpan | undefined;
+  readonly #open = new Fifo<Span>();
+
+  constructor(span: Span, method: BoundMethod, compatibility: Compatibility) {
+    this.#span = span;
+    this.#method = method;
+    this.#compatibility = compatibility;
+    this.#operation = compatibility.hasOperationSpans ? OPERATION_SPANS[method.path] : undefined;
+  }
+
+  onRequest(request: unknown): void {
+    const attributes = this.#operation?.attributes(request);
+    if (!this.#operation || !attributes) return;
+    if (this.#open.length === MAX_OPEN_SPANS) this.#open.take()?.end();
+    this.#open.push(this.#span.begin(this.#operation.name, attributes));
+  }
+
+  onResponse(response: unknown): void {
+    if (this.#operation?.isAnswer?.(response)) this.#open.take()?.end();
+  }
+
+  /** All spans end with the handler. */
+  async during<T>(call: CallContext, handle: () => T): Promise<Awaited<T>> {
+    let status: Status = { code: Code.OK, message: "" };
+    try {
+      return await handle();
+    } catch (error) {
+      status = statusOf(error) ?? BUG;
+      throw error;
+    } finally {
+      const code = call.isCancelled ? Code.CANCELED : status.code;
+      while (this.#open.length > 0) this.#open.take()?.end();
+      this.#span.end(this.#attributes(code), FAILURES.has(code) ? status.message : undefined);
+    }
+  }
+
+  #attributes(code: number): SpanAttributes {
+    const { path, service, name } = this.#method;
+    return this.#compatibility.hasOlderRpcAttributes
+      ? { "rpc.system": "grpc", "rpc.service": service, "rpc.method": name, "rpc.grpc.status_code": code }
+      : {
+          "rpc.system.name": "grpc",
+          "rpc.method": path.slice(1),
+          "rpc.response.status_code": CODE_NAMES.get(code) ?? "",
+        };
+  }
+}
+
+/** A stream whose trace sees its messages. */
+class TracedStream extends WrappedStream {
+  readonly requests: AsyncIterable<unknown>;
+  readonly #trace: CallTrace;
+
+  constructor(call: StreamCall<unknown, unknown>, trace: CallTrace) {
+    super(call);
+    this.#trace = trace;
+    this.requests = this.#seen(call.requests);
+  }
+
+  override send(message: unknown): boolean {
+    this.#trace.onResponse(message);
+    return super.send(message);
+  }
+
+  async *#seen(requests: AsyncIterable<unknown>): AsyncGenerator<unknown> {
+    for await (const request of requests) {
+      this.#trace.onRequest(request);
+      yield request;
+    }
+  }
+}

@@ -1,0 +1,54 @@
+import type { Revision } from "../../base/ids.ts";
+import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+import { bytesIn } from "./watch-bytes.ts";
+import { MAX_MERGED_BYTES } from "./watch-sender.ts";
+
+/** Revisions that go into one response when a watcher has much to catch up with (etcd's watchBatchMaxRevs). */
+export const MAX_MERGED_REVISIONS = 1000;
+/** What a run takes besides its events. */
+const RUN_BYTES = 96;
+
+/**
+ * The events of one response, gathered revision by revision. A run never changes: a longer one points to the one it extends.
+ * So watchers of the same keys can share it, and their events are gathered and encoded once.
+ */
+export class EventRun {
+  /** The revision in the response's header. */
+  readonly revision: Revision;
+  readonly eventCount: number;
+  /** What it takes while it waits, as an estimate. */
+  readonly bytes: number;
+  readonly #revisions: number;
+  readonly #before: EventRun | undefined;
+  readonly #last: readonly Event[];
+
+  constructor(before: EventRun | undefined, events: readonly Event[], revision: Revision) {
+    this.revision = revision;
+    this.eventCount = (before?.eventCount ?? 0) + events.length;
+    this.bytes = (before?.bytes ?? 0) + RUN_BYTES + bytesIn(events);
+    this.#revisions = before ? before.#revisions + 1 : 1;
+    this.#before = before;
+    this.#last = events;
+  }
+
+  /** Whether this is more than a response should have: nothing can be added then. */
+  get isLarge(): boolean {
+    return (
+      this.#revisions > MAX_MERGED_REVISIONS || this.bytes > MAX_MERGED_BYTES || this.eventCount > MAX_EVENTS_AT_ONCE
+    );
+  }
+
+  /** All of them, oldest first. The list is not kept: a longer run would hold it, and its encoding, without counting either. */
+  events(): readonly Event[] {
+    if (!this.#before) return this.#last;
+    const parts = [this.#last];
+    for (let run: EventRun | undefined = this.#before; run; run = run.#before) parts.push(run.#last);
+    return parts.toReversed().flat();
+  }
+
+  /** Whether this was made of these. */
+  isMadeOf(before: EventRun | undefined, events: readonly Event[]): boolean {
+    return this.#last === events && this.#before === before;
+  }
+}

@@ -1,0 +1,63 @@
+import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
+import type { SharingForm } from "../../proto/sharing-form.ts";
+import { encodeEvents, encodeSharingEvents, encodeWatchResponse } from "../../proto/watch-codec.ts";
+import type { Node } from "../../node/node.ts";
+import type { Fetching } from "../../mvcc/fetching.ts";
+
+/** A response in its form on the wire. */
+class EncodedResponse {
+  readonly wire: Uint8Array;
+
+  constructor(wire: Uint8Array) {
+    this.wire = wire;
+  }
+}
+
+/** The same events often go to many watchers: they are encoded once. */
+const encodings = new WeakMap<readonly Event[], Promise<readonly Uint8Array[]>>();
+
+/** The codec of responses of which some are in their form on the wire already. */
+export function watchEncoder(response: unknown): Uint8Array {
+  return response instanceof EncodedResponse ? response.wire : encodeWatchResponse(response as WatchResponse);
+}
+
+/** The same for a response whose events other watchers may get, too. */
+export function sharingWatchEncoder(response: unknown): SharingForm | undefined {
+  return response instanceof EncodedResponse ? undefined : encodeSharingEvents(response as WatchResponse);
+}
+
+/** Whether a response is too large to be made in one turn of the event loop. */
+export function isLargeResponse({ events }: WatchResponse): boolean {
+  return events.length > MAX_EVENTS_AT_ONCE;
+}
+
+/** A large response in its form on the wire, made with pauses. It counts as the response that it was. */
+export async function encodedResponse(node: Node, response: WatchResponse): Promise<WatchResponse> {
+  const { events } = response;
+  let encoding = encodings.get(events);
+  if (!encoding) {
+    encoding = Promise.resolve(node.read(piecesOf(events)));
+    encodings.set(events, encoding);
+  }
+  const pieces = await encoding;
+  const rest = encodeWatchResponse({ ...response, events: [] });
+  const encoded = new EncodedResponse(await node.read(joined([rest, ...pieces])));
+  return encoded as unknown as WatchResponse;
+}
+
+function* piecesOf(events: readonly Event[]): Fetching<readonly Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  for (let from = 0; from < events.length; from += MAX_EVENTS_AT_ONCE) {
+    if (from > 0) yield;
+    pieces.push(encodeEvents(events.slice(from, from + MAX_EVENTS_AT_ONCE)));
+  }
+  return pieces;
+}
+
+/** In a turn of its own: many watchers may wait for the same events. */
+function* joined(pieces: readonly Uint8Array[]): Fetching<Uint8Array> {
+  yield;
+  return Buffer.concat(pieces);
+}

@@ -1,0 +1,110 @@
+import type { CallMemory } from "../../base/call-memory.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import { Fifo } from "../../base/fifo.ts";
+import type { Revision } from "../../base/ids.ts";
+import type { Node } from "../../node/node.ts";
+import type { WatchHandle, WatchSink } from "../../replica/store/watchers.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+import type { CallContext } from "../../rpc/service.ts";
+import { bytesIn } from "./watch-bytes.ts";
+
+/** Bytes of events that may wait for their reader; beyond that they are read from history later. */
+const MAX_QUEUED_BYTES = 256 * 1024;
+
+/** Watched keys are with whoever asks, with the watcher, and with the hub as text. */
+const KEY_COPIES = 3;
+
+/** A key, or all keys from the first to before the second. */
+export interface WatchedKeys {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** What a call waits for, one watch after the other: whoever makes the call may go away at any time. */
+export class CallWatches {
+  readonly #node: Node;
+  readonly #memory: CallMemory | undefined;
+  #isCancelled = false;
+  #feed: WatchFeed | undefined;
+
+  constructor(node: Node, call: CallContext) {
+    this.#node = node;
+    this.#memory = call.taker?.memory;
+    call.onCancelled(() => {
+      this.#isCancelled = true;
+      this.#feed?.fail(new DomainError("canceled"));
+    });
+  }
+
+  /** The events from a revision on, until `use` is done with them. */
+  async during<T>(keys: WatchedKeys, from: Revision, use: (feed: WatchFeed) => Promise<T>): Promise<T> {
+    if (this.#isCancelled) throw new DomainError("canceled");
+    const feed = new WatchFeed(this.#node, keys, from);
+    this.#feed = feed;
+    const bytes = KEY_COPIES * (keys.key.length + keys.rangeEnd.length);
+    this.#memory?.keep(bytes);
+    try {
+      return await use(feed);
+    } finally {
+      this.#feed = undefined;
+      feed.close();
+      this.#memory?.keep(-bytes);
+    }
+  }
+}
+
+/** The events of a watch for a reader that takes one at a time. */
+export class WatchFeed {
+  readonly #handle: WatchHandle;
+  readonly #queue = new Fifo<Event>();
+  #queuedBytes = 0;
+  #failure: Error | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision) {
+    const sink: WatchSink = {
+      deliver: (events) => {
+        for (const event of events) this.#queue.push(event);
+        this.#queuedBytes += bytesIn(events);
+        this.#notify();
+        return this.#queuedBytes < MAX_QUEUED_BYTES;
+      },
+      onCompacted: () => {
+        this.fail(new DomainError("compacted"));
+      },
+      isReady: () => this.#queuedBytes < MAX_QUEUED_BYTES / 2,
+    };
+    const target = { key: key.slice(), rangeEnd: rangeEnd.slice(), noPut: false, noDelete: false };
+    this.#handle = node.watch(target, from, sink);
+  }
+
+  /** The next event. Rejects when the call was cancelled, or with the fault compacted. */
+  async next(): Promise<Event> {
+    for (;;) {
+      if (this.#failure) throw this.#failure;
+      const event = this.#queue.take();
+      if (event) {
+        this.#queuedBytes -= bytesIn([event]);
+        return event;
+      }
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  fail(error: Error): void {
+    this.#failure = error;
+    this.#notify();
+  }
+
+  close(): void {
+    this.#handle.remove();
+  }
+
+  #notify(): void {
+    const wake = this.#wake;
+    this.#wake = undefined;
+    wake?.();
+  }
+}

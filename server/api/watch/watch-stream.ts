@@ -1,0 +1,200 @@
+import type { CallMemory } from "../../base/call-memory.ts";
+import { IdMap } from "../../base/id-map.ts";
+import { keyUnits, Pace } from "../../base/pace.ts";
+import type { Node } from "../../node/node.ts";
+import type { Timer } from "../../ports/clock.ts";
+import {
+  WatchCreateRequest_FilterType as FilterType,
+  type WatchCreateRequest,
+  type WatchRequest,
+  type WatchResponse,
+} from "../../proto/gen/rpc_pb.js";
+import type { StreamCall } from "../../rpc/service.ts";
+import { StreamWatch, type WatchKeeper } from "./watcher.ts";
+import type { WatchLimits } from "./watch-limits.ts";
+import { WatchQueue } from "./watch-queue.ts";
+
+/** The id in answers that belong to no watcher. */
+const NO_WATCH = -1n;
+/** Ten percent at most, so that streams do not all notify at once. */
+const PROGRESS_JITTER = 0.1;
+/** What a watcher takes besides its keys, roughly. */
+const WATCHER_BYTES = 1024;
+/** And its id alone. */
+const ID_BYTES = 128;
+
+/** The watchers of one stream: what they watch, and when they tell of their progress. */
+export class WatchStream {
+  readonly #node: Node;
+  readonly #tallies: Node["tallies"]["watches"];
+  #watches = new IdMap<StreamWatch>();
+  /** Ids of watchers that compaction has ended: as in etcd they are taken until the client cancels them, too. */
+  readonly #compacted = new IdMap<true>();
+  /** Those that may not have seen everything. Clients ask for progress often, and a stream may have ten thousands of watchers. */
+  readonly #unsynced = new Set<StreamWatch>();
+  readonly #progressTimer: Timer;
+  readonly #queue: WatchQueue;
+  readonly #memory: CallMemory | undefined;
+  readonly #keeper: WatchKeeper = {
+    onBehind: (watch) => {
+      if (this.#watches.get(watch.voice.id) === watch) this.#unsynced.add(watch);
+    },
+    onCompacted: (watch) => {
+      this.#forget(watch);
+      this.#compacted.set(watch.voice.id, true);
+      this.#memory?.keep(ID_BYTES);
+    },
+  };
+  #isClosed = false;
+  #nextId = 0n;
+  #settleClosed: (error?: Error) => void = () => undefined;
+  /** Resolves when the client is gone; rejects with a bug. */
+  readonly closed: Promise<void>;
+
+  constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
+    this.#node = node;
+    this.#memory = call.taker?.memory;
+    this.#tallies = node.tallies.watches;
+    this.#tallies.streams++;
+    this.closed = new Promise((resolve, reject) => {
+      this.#settleClosed = (error) => {
+        if (error) reject(error);
+        else resolve();
+      };
+    });
+    call.onCancelled(() => {
+      this.#settleClosed();
+    });
+    this.#queue = new WatchQueue({
+      node,
+      call,
+      fragmentBytes: limits.fragmentBytes,
+      onBug: (error) => {
+        this.#settleClosed(error);
+      },
+    });
+    const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
+    this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
+      const stop = node.tallies.start(node.tallies.watchSending.progressSeconds);
+      this.#notifyProgress();
+      stop();
+    });
+  }
+
+  /** `denial` says why the client may not watch this. */
+  create(request: WatchCreateRequest, denial?: string): void {
+    if (this.#isClosed) return;
+    const key = firstKeyOf(request);
+    const refusal = this.#refusalOf(request, key, denial);
+    if (refusal !== undefined) {
+      this.#queue.push({ watchId: NO_WATCH, created: true, canceled: true, cancelReason: refusal });
+      return;
+    }
+    const id = request.watchId === 0n ? this.#freeId() : request.watchId;
+    // The hub has its keys once more, as text.
+    const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
+    const watch = new StreamWatch(this.#queue, this.#keeper, { id, request, bytes });
+    this.#watches.set(id, watch);
+    this.#memory?.keep(watch.bytes);
+    this.#unsynced.add(watch);
+    this.#queue.push({ watchId: id, created: true });
+    const target = {
+      key: key.slice(),
+      rangeEnd: request.rangeEnd.slice(),
+      noPut: request.filters.includes(FilterType.NOPUT),
+      noDelete: request.filters.includes(FilterType.NODELETE),
+    };
+    watch.handle = this.#node.watch(target, Number(request.startRevision), watch);
+  }
+
+  /** Resolves when the client has taken enough of the answers for another request to be looked at. */
+  readyForRequest(): Promise<void> {
+    return this.#queue.room();
+  }
+
+  /** An unknown id gets no answer. */
+  cancel(id: bigint): void {
+    const watch = this.#watches.get(id);
+    if (watch) {
+      watch.handle?.remove();
+      this.#forget(watch);
+      this.#queue.silence(watch.voice);
+    } else if (this.#compacted.delete(id)) this.#memory?.keep(-ID_BYTES);
+    else return;
+    this.#queue.push({ watchId: id, canceled: true });
+  }
+
+  /** Answered only if every watcher has seen everything; kube-apiserver relies on it. */
+  requestProgress(): void {
+    // One of them says whether all are being told of a large revision just now.
+    const [any] = this.#watches.values();
+    if (!any?.handle?.isSynced) return;
+    for (const watch of this.#unsynced) {
+      if (!watch.handle?.isSynced) return;
+      this.#unsynced.delete(watch);
+    }
+    this.#queue.push({ watchId: NO_WATCH });
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#tallies.streams--;
+    this.#progressTimer.cancel();
+    this.#queue.close();
+    this.#removeAll(this.#watches.values());
+    this.#watches = new IdMap();
+  }
+
+  /** A client may leave hundreds of thousands behind. Until it is their turn they are told of events that go nowhere. */
+  #removeAll(watches: Iterator<StreamWatch>): void {
+    const pace = new Pace();
+    for (let next = watches.next(); !next.done; next = watches.next()) {
+      next.value.handle?.remove();
+      if (pace.isDue(keyUnits(next.value.bytes - WATCHER_BYTES)))
+        return this.#node.clock.nextTurn(() => this.#removeAll(watches));
+    }
+  }
+
+  #refusalOf(
+    { rangeEnd, watchId, startRevision }: WatchCreateRequest,
+    key: Uint8Array,
+    denial: string | undefined,
+  ): string | undefined {
+    if (startRevision < 0n) return "etcdserver: mvcc: required revision has been compacted";
+    if (denial !== undefined) return denial;
+    const isFromKey = rangeEnd.length === 1 && rangeEnd[0] === 0;
+    if (rangeEnd.length > 0 && !isFromKey && Buffer.compare(key, rangeEnd) >= 0) return "mvcc: watcher range is empty";
+    if (watchId !== 0n && this.#isTaken(watchId)) return "mvcc: duplicate watch ID provided on the WatchStream";
+    return undefined;
+  }
+
+  #freeId(): bigint {
+    while (this.#isTaken(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+
+  #isTaken(id: bigint): boolean {
+    return this.#watches.has(id) || this.#compacted.has(id);
+  }
+
+  #forget(watch: StreamWatch): void {
+    if (this.#watches.delete(watch.voice.id)) this.#memory?.keep(-watch.bytes);
+    this.#unsynced.delete(watch);
+  }
+
+  #notifyProgress(): void {
+    // They would pile up for a client that does not read.
+    if (!this.#queue.takesEvents) return;
+    for (const watch of this.#watches.values()) {
+      if (watch.wantsProgress && !watch.isFresh && watch.handle?.isSynced)
+        this.#queue.push({ watchId: watch.voice.id });
+      watch.isFresh = false;
+    }
+  }
+}
+
+/** An empty key stands for the first one that there can be. */
+export function firstKeyOf({ key }: WatchCreateRequest): Uint8Array {
+  return key.length === 0 ? Uint8Array.of(0) : key;
+}

@@ -1,0 +1,168 @@
+import { hash as digest } from "node:crypto";
+import { availableParallelism } from "node:os";
+import { Worker } from "node:worker_threads";
+import { assert } from "../../base/assert.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import type { PasswordHasher } from "../../ports/password-hasher.ts";
+import { after } from "../../timers/after.ts";
+
+/** Logins and new passwords that may wait for their turn. Whoever gives up meanwhile costs nothing. */
+export const MAX_WAITING = 4096;
+/** Threads that hash at a time. They keep the process's priority: with a lower one, a login on a busy host takes seconds. */
+const MAX_THREADS = Math.min(availableParallelism(), 4);
+/** How often it is looked whether a job that runs is still wanted. */
+const LOOK_MS = 1000;
+/** How long a job may keep a thread that others wait for. A hash says itself what it costs: up to days. */
+const MAX_RUN_MS = 60_000;
+/** The same module is TypeScript in the repository and JavaScript when built. */
+const WORKER_FILE = new URL(
+  import.meta.url.endsWith(".ts") ? "./password-hasher-worker.ts" : "./password-hasher-worker.js",
+  import.meta.url,
+);
+
+/** What the worker is asked. */
+export type HashingJob =
+  | { readonly kind: "hash"; readonly password: string; readonly cost: number }
+  | { readonly kind: "compare"; readonly password: string; readonly hash: string };
+
+/** What it answers. */
+export interface HashingResult {
+  readonly hash?: string;
+  readonly isSame?: boolean;
+}
+
+/** Somebody who wants a result. */
+interface Asker {
+  readonly isWanted: () => boolean;
+  readonly resolve: (result: HashingResult) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** A job, and all who asked for the same: many clients log in as one user when a server has come back. */
+interface Waiting {
+  readonly job: HashingJob;
+  readonly name: string;
+  askers: Asker[];
+}
+
+/**
+ * Bcrypt in threads of its own: its JavaScript would hold the event loop for tens of milliseconds at a time. They start
+ * when they are needed and do not keep the process alive.
+ */
+export class WorkerPasswordHasher implements PasswordHasher {
+  readonly #cost: number;
+  /** By name, in the order of their arrival. */
+  readonly #waiting = new Map<string, Waiting>();
+  readonly #running = new Map<Worker, Waiting>();
+  readonly #idle: Worker[] = [];
+  #askers = 0;
+  #hashes = 0;
+
+  constructor(cost: number) {
+    this.#cost = cost;
+  }
+
+  async hash(password: string): Promise<string> {
+    // No two are the same: each has a salt of its own.
+    const job = { kind: "hash", password, cost: this.#cost } as const;
+    const { hash } = await this.#run(job, `hash ${String(this.#hashes++)}`, () => true);
+    assert(hash !== undefined, "the worker answers a password with its hash");
+    return hash;
+  }
+
+  async matches(password: string, hash: string, isWanted: () => boolean): Promise<boolean> {
+    // A stranger's password may have a megabyte, and V8 does not hash such strings.
+    const name = `compare ${digest("sha256", `${hash} ${password}`)}`;
+    return (await this.#run({ kind: "compare", password, hash }, name, isWanted)).isSame ?? false;
+  }
+
+  /** Ends the threads; who still waits is told so. */
+  async stop(): Promise<void> {
+    const workers = [...this.#running.keys(), ...this.#idle.splice(0)];
+    const unfinished = [...this.#running.values(), ...this.#waiting.values()];
+    this.#running.clear();
+    this.#waiting.clear();
+    for (const waiting of unfinished) this.#fail(waiting, new DomainError("stopped"));
+    await Promise.all(workers.map((worker) => worker.terminate()));
+  }
+
+  #run(job: HashingJob, name: string, isWanted: () => boolean): Promise<HashingResult> {
+    if (this.#askers >= MAX_WAITING) return Promise.reject(new DomainError("too-many-requests"));
+    this.#askers++;
+    return new Promise((resolve, reject) => {
+      const asker = { isWanted, resolve, reject };
+      const same = this.#waiting.get(name) ?? [...this.#running.values()].find((running) => running.name === name);
+      if (same) same.askers.push(asker);
+      else this.#waiting.set(name, { job, name, askers: [asker] });
+      this.#next();
+    });
+  }
+
+  #next(): void {
+    for (const waiting of this.#waiting.values()) {
+      if (this.#running.size >= MAX_THREADS) return;
+      this.#waiting.delete(waiting.name);
+      this.#dropUnwanted(waiting);
+      if (waiting.askers.length === 0) continue;
+      const worker = this.#idle.pop() ?? this.#start();
+      this.#running.set(worker, waiting);
+      worker.postMessage(waiting.job, []);
+      this.#watch(worker, waiting, performance.now());
+    }
+  }
+
+  /** Ends a thread whose job nobody wants any more, or that keeps out others for too long. */
+  #watch(worker: Worker, running: Waiting, startMs: number): void {
+    const look = (): void => {
+      if (this.#running.get(worker) !== running) return;
+      this.#dropUnwanted(running);
+      const isTooLong = this.#waiting.size > 0 && performance.now() - startMs >= MAX_RUN_MS;
+      if (running.askers.length > 0 && !isTooLong) {
+        this.#watch(worker, running, startMs);
+        return;
+      }
+      this.#running.delete(worker);
+      void worker.terminate();
+      this.#fail(running, new DomainError("too-many-requests"));
+      this.#next();
+    };
+    after(LOOK_MS, look, { keepsAlive: false });
+  }
+
+  #start(): Worker {
+    const worker = new Worker(WORKER_FILE);
+    worker.unref();
+    worker.on("message", (result: HashingResult) => {
+      const done = this.#running.get(worker);
+      // Its answer was under way when it was ended.
+      if (!done) return;
+      this.#running.delete(worker);
+      this.#idle.push(worker);
+      this.#dropUnwanted(done);
+      this.#askers -= done.askers.length;
+      for (const { resolve } of done.askers) resolve(result);
+      this.#next();
+    });
+    worker.on("error", (error) => {
+      const failed = this.#running.get(worker);
+      this.#running.delete(worker);
+      if (failed) this.#fail(failed, error as Error);
+      this.#next();
+    });
+    return worker;
+  }
+
+  #dropUnwanted(waiting: Waiting): void {
+    const { wanted = [], unwanted = [] } = Object.groupBy(waiting.askers, ({ isWanted }) =>
+      isWanted() ? "wanted" : "unwanted",
+    );
+    waiting.askers = wanted;
+    this.#askers -= unwanted.length;
+    for (const { reject } of unwanted) reject(new DomainError("canceled"));
+  }
+
+  #fail({ askers }: Waiting, error: Error): void {
+    this.#askers -= askers.length;
+    for (const { reject } of askers) reject(error);
+  }
+}

@@ -1,0 +1,35 @@
+import { stat } from "node:fs/promises";
+import type { Logger } from "../../ports/logger.ts";
+import { after } from "../../timers/after.ts";
+
+const LOOK_MS = 10_000;
+
+/**
+ * Complains for as long as a folder is gone that this process writes to, or another one stands in its place. Its open files
+ * take everything, so nothing else would tell until they are closed, and all in them is lost.
+ */
+export async function watchFolders(folders: readonly string[], logger: Logger, everyMs = LOOK_MS): Promise<void> {
+  const known = await Promise.all(folders.map(identityOf));
+  const look = async (): Promise<void> => {
+    for (const [at, folder] of folders.entries()) {
+      const found = await identityOf(folder);
+      if (found === "unknown" || found === known[at]) continue;
+      logger.error(
+        "the data dir was removed or replaced while this member runs: all that it writes is lost when it ends. " +
+          'Save it now with "etcdctl snapshot save", then begin this member anew',
+        { folder },
+      );
+    }
+    after(everyMs, () => void look(), { keepsAlive: false });
+  };
+  after(everyMs, () => void look(), { keepsAlive: false });
+}
+
+async function identityOf(folder: string): Promise<string> {
+  try {
+    const { dev, ino } = await stat(folder, { bigint: true });
+    return `${String(dev)}:${String(ino)}`;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? "gone" : "unknown";
+  }
+}

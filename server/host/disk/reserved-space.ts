@@ -1,0 +1,169 @@
+import { dirname, join } from "node:path";
+import type { Disk, DiskFile } from "../../ports/disk.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import { fileMethods } from "../../ports/file-methods.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { after, type RunningTimer } from "../../timers/after.ts";
+import { freeBytes } from "./free-space.ts";
+
+/** What is kept back on each volume for the log and the store: enough to end what has filled the disk, and to go on. */
+export const SPARE_BYTES = 16 * 1024 * 1024;
+const SPARE_FILE = "spare";
+/** How often it is tried to hold it again once it was needed. */
+const RETRY_MS = 30_000;
+/** What is left free by whatever can do without: this file, and a database that is received. */
+const LEFT_BYTES = 2 * 1024 * 1024;
+
+/**
+ * A file that holds room on a disk. What fills the disk and can do without (a snapshot that is received, a
+ * defragmentation) fails first and gives its room back; until then the log and the store live on this.
+ */
+export class SpareRoom {
+  readonly #disk: Disk;
+  readonly #paths: readonly string[];
+  readonly #logger: Logger;
+  /** Each counts by itself: one volume may have room while the other has none. */
+  readonly #held = new Set<string>();
+  #making: Promise<void> | undefined;
+  #releasing: Promise<void> | undefined;
+  #timer: RunningTimer | undefined;
+
+  /** In each of the folders, which are on different volumes. */
+  constructor(disk: Disk, folders: readonly string[], logger: Logger) {
+    this.#disk = disk;
+    this.#paths = folders.map((folder) => join(folder, SPARE_FILE));
+    this.#logger = logger;
+  }
+
+  get #isHeld(): boolean {
+    return this.#held.size === this.#paths.length;
+  }
+
+  /** Begins to hold the room, in the background; on a disk that is too full for it, later. */
+  hold(): void {
+    if (this.#isHeld) return;
+    this.#making ??= this.#make().finally(() => {
+      this.#making = undefined;
+    });
+  }
+
+  /** Whether the room is held, if need be from now on: for work that may fill the disk. */
+  async secure(): Promise<boolean> {
+    this.hold();
+    await this.#making;
+    return this.#isHeld;
+  }
+
+  /** Resolves when the disk has the room back, also if somebody else has asked first. It is held again when there is enough. */
+  release(): Promise<void> {
+    return (this.#releasing ??= this.#remove().finally(() => {
+      this.#releasing = undefined;
+    }));
+  }
+
+  async #remove(): Promise<void> {
+    await this.#making;
+    const paths = [...this.#held];
+    if (paths.length === 0) return;
+    this.#held.clear();
+    for (const path of paths) await this.#disk.remove(path);
+    warnOfFullDisk(this.#logger, paths);
+    this.#later();
+  }
+
+  async #make(): Promise<void> {
+    for (const path of this.#paths) {
+      if (this.#held.has(path)) continue;
+      try {
+        await this.#allocate(path);
+        this.#held.add(path);
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        // Somebody else may have filled the disk meanwhile, and needs what this has taken so far.
+        await this.#disk.remove(path).catch(() => undefined);
+        this.#later();
+      }
+    }
+  }
+
+  async #allocate(path: string): Promise<void> {
+    const file = await this.#disk.open(path, "write");
+    try {
+      if ((await file.size()) >= SPARE_BYTES) return;
+      if ((await freeBytes(dirname(path))) < SPARE_BYTES + LEFT_BYTES) throw new DiskError("allocate", path, noRoom());
+      await file.allocate(SPARE_BYTES);
+    } finally {
+      await file.close();
+    }
+  }
+
+  #later(): void {
+    this.#timer?.cancel();
+    this.#timer = after(RETRY_MS, () => this.hold(), { keepsAlive: false });
+  }
+}
+
+/**
+ * Lets a start on a full disk live on what the last process has kept for it. Whoever calls it has the lock of these folders,
+ * so nobody else counts on the room.
+ */
+export async function yieldSpareRoom(disk: Disk, folders: readonly string[], logger: Logger): Promise<void> {
+  for (const folder of folders) {
+    const path = join(folder, SPARE_FILE);
+    if (!(await disk.exists(path)) || (await freeBytes(folder)) >= LEFT_BYTES) continue;
+    await disk.remove(path);
+    warnOfFullDisk(logger, [path]);
+  }
+}
+
+function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
+  const message = "the disk is full: the log and the store live on the room that was kept for them; make room on it";
+  logger.warn(message, { files, "spare-bytes": SPARE_BYTES });
+}
+
+/** A disk on which the log's writes use the spare room before they fail. A failed sync is final, as everywhere. */
+export function sparedDisk(disk: Disk, spare: Pick<SpareRoom, "release">): Disk {
+  return {
+    ...disk,
+    open: async (path, mode) => {
+      const file = await disk.open(path, mode);
+      if (path.endsWith(".wal") || path.endsWith(".tmp")) return sparedFile(file, spare);
+      return path.endsWith(".snap.db") ? yieldingFile(file) : file;
+    },
+  };
+}
+
+/** A received database fails before the disk is full, so that the log and the store do not meet the end of it. */
+function yieldingFile(file: DiskFile): DiskFile {
+  return {
+    ...fileMethods(file),
+    async write(buffers, position) {
+      if ((await freeBytes(dirname(file.path))) < LEFT_BYTES) throw new DiskError("write", file.path, noRoom());
+      await file.write(buffers, position);
+    },
+  };
+}
+
+/** The failure of somebody who leaves the last room to others. */
+export function noRoom(): Error {
+  return Object.assign(new Error("there is hardly any room left"), { code: "ENOSPC" });
+}
+
+function sparedFile(file: DiskFile, spare: Pick<SpareRoom, "release">): DiskFile {
+  const spared = async (write: () => Promise<void>): Promise<void> => {
+    try {
+      await write();
+    } catch (error) {
+      if (!(error instanceof DiskError && error.isFull)) throw error;
+      // Tried again even if there is nothing to release: the store may just have done so.
+      await spare.release();
+      await write();
+    }
+  };
+  return {
+    ...fileMethods(file),
+    write: (buffers, position) => spared(() => file.write(buffers, position)),
+    // Unlike a sync by itself this can be tried again: every byte that it is about is written anew.
+    writeSynced: (bytes, position) => spared(() => file.writeSynced(bytes, position)),
+  };
+}

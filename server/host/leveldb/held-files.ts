@@ -1,0 +1,75 @@
+import { open, readdir, type FileHandle } from "node:fs/promises";
+import { join } from "node:path";
+import { after, type RunningTimer } from "../../timers/after.ts";
+import { freeBytes } from "../disk/free-space.ts";
+
+/** Tables and logs. Never `LOCK`: to close any descriptor of it would end LevelDB's lock. */
+const DELETED_BY_LEVELDB = /^\d+\.(?:ldb|log)$/;
+
+export interface HeldFilesOptions {
+  /** The newest files are held, which are the first to go. */
+  readonly maxFiles: number;
+  /** With less room on the disk nothing is held: a deleted file keeps its blocks until the next look. */
+  readonly leastFreeBytes: number;
+  readonly lookEveryMs: number;
+}
+
+/**
+ * Keeps LevelDB's files open, and closes those that it has deleted. LevelDB deletes files under the lock that leveldown takes on the
+ * event loop to begin a read, and a file system may need 100 ms and more to free their blocks. While a file is open its deletion only
+ * removes a name; the blocks are freed when it is closed here, in libuv's pool.
+ */
+export class HeldFiles {
+  readonly #folder: string;
+  readonly #options: HeldFilesOptions;
+  readonly #held = new Map<string, FileHandle>();
+  #looking: Promise<void> = Promise.resolve();
+  #timer: RunningTimer | undefined;
+  #isStopped = false;
+
+  constructor(folder: string, options: HeldFilesOptions) {
+    this.#folder = folder;
+    this.#options = options;
+    this.#lookLater();
+  }
+
+  /** Resolves when the room of all files that have been deleted so far is free. Never rejects: the store does without this. */
+  look(): Promise<void> {
+    return (this.#looking = this.#looking.then(async () => this.#hold(await this.#wanted().catch(() => []))));
+  }
+
+  /** Holds nothing any more. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    return this.look();
+  }
+
+  #lookLater(): void {
+    if (this.#isStopped) return;
+    const run = (): void => void this.look().then(() => this.#lookLater());
+    this.#timer = after(this.#options.lookEveryMs, run, { keepsAlive: false });
+  }
+
+  async #wanted(): Promise<readonly string[]> {
+    const { maxFiles, leastFreeBytes } = this.#options;
+    if (this.#isStopped || (await freeBytes(this.#folder)) < leastFreeBytes) return [];
+    const names = (await readdir(this.#folder)).filter((name) => DELETED_BY_LEVELDB.test(name));
+    return names.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10)).slice(0, maxFiles);
+  }
+
+  /** One file at a time: the pool's threads are counted. */
+  async #hold(names: readonly string[]): Promise<void> {
+    const wanted = new Set(names);
+    for (const [name, file] of this.#held) {
+      if (wanted.has(name)) continue;
+      this.#held.delete(name);
+      await file.close().catch(() => undefined);
+    }
+    for (const name of names) {
+      if (this.#held.has(name)) continue;
+      const file = await open(join(this.#folder, name)).catch(() => undefined);
+      if (file) this.#held.set(name, file);
+    }
+  }
+}

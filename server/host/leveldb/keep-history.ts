@@ -1,0 +1,64 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { LevelDown } from "leveldown";
+import type { StoreOperation } from "../../backend/store.ts";
+import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
+import { plainBytes } from "../../base/bytes.ts";
+import { asBuffer } from "./leveldown-bytes.ts";
+import { settle } from "./leveldown-database.ts";
+import { RECORDS, type ScanHistory } from "./scan-history.ts";
+
+/** Operations that are examined in one event-loop iteration. */
+const SLICE_OPERATIONS = 2000;
+
+/** Gives open scans the values that a write is about to replace. No other write may run meanwhile. */
+export async function keepHistory(
+  database: LevelDown,
+  folder: string,
+  histories: readonly ScanHistory[],
+  operations: readonly StoreOperation[],
+): Promise<void> {
+  for (let from = 0; from < operations.length; from += SLICE_OPERATIONS) {
+    if (from > 0) await nextTurn();
+    const slice = operations.slice(from, from + SLICE_OPERATIONS);
+    const fresh = histories.filter(({ appendedFrom }) => appendedFrom === undefined);
+    const firstRecord = fresh.length > 0 ? slice.find(isRecordPut) : undefined;
+    if (firstRecord && !(await hasRecordsFrom(database, folder, firstRecord.key))) {
+      for (const history of fresh) history.appendedFrom = byteString(firstRecord.key);
+    }
+    const keys = slice.map(({ key }) => byteString(key)).filter((key) => histories.some((each) => each.needs(key)));
+    if (keys.length > 0) await keepValues(database, folder, histories, keys);
+  }
+}
+
+function isRecordPut({ key, value }: StoreOperation): boolean {
+  return value !== undefined && key[0] === RECORDS.from.charCodeAt(0);
+}
+
+async function hasRecordsFrom(database: LevelDown, folder: string, key: Uint8Array): Promise<boolean> {
+  const iterator = database.iterator({
+    gte: asBuffer(key),
+    lt: asBuffer(bytesOf(RECORDS.to)),
+    limit: 1,
+    values: false,
+  });
+  try {
+    return (await settle("read", folder, (done) => iterator.next(done))) !== undefined;
+  } finally {
+    await settle("end scan", folder, (done) => iterator.end(done));
+  }
+}
+
+async function keepValues(
+  database: LevelDown,
+  folder: string,
+  histories: readonly ScanHistory[],
+  keys: readonly ByteString[],
+): Promise<void> {
+  const values = await settle<(Buffer | undefined)[]>("read", folder, (done) =>
+    database.getMany(keys.map(bytesOf) as Buffer[], done as never),
+  );
+  for (const [at, key] of keys.entries()) {
+    const value = values[at];
+    for (const history of histories) if (history.needs(key)) history.keep(key, value && plainBytes(value));
+  }
+}

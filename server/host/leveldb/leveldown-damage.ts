@@ -1,0 +1,49 @@
+import * as fs from "node:fs/promises";
+import * as path from "node:path";
+import { messageOf } from "../../base/message-of.ts";
+import { DAMAGE_ADVICE, DiskError } from "../../ports/disk-error.ts";
+import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
+
+/** How LevelDB says that files are missing or do not hold what they should. */
+const DAMAGE = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
+
+/**
+ * Refuses a store whose logs have lost something in their middle, or that has lost the file with which LevelDB finds the others:
+ * LevelDB would open the one, and begin a new database over the other, without a word.
+ */
+export async function checkFiles(folder: string): Promise<void> {
+  const names: readonly string[] = await fs.readdir(folder).catch(() => []);
+  if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log)$/.test(name))) {
+    throw new DiskError("open", folder, new Error(`its file CURRENT is missing: ${DAMAGE_ADVICE}`));
+  }
+  for (const name of names.filter((each) => each.endsWith(".log"))) {
+    const file = path.join(folder, name);
+    const gapAt = await findGap(file).catch((error: unknown) => {
+      throw new DiskError("read", file, error);
+    });
+    if (gapAt === undefined) continue;
+    throw new DiskError("open", file, new Error(`it is damaged at offset ${String(gapAt)}: ${DAMAGE_ADVICE}`));
+  }
+}
+
+/** Of a store that LevelDB cannot open, says what to do as well. */
+export function withAdvice(error: unknown, folder: string): unknown {
+  const cause = error instanceof DiskError ? error.cause : undefined;
+  if (!DAMAGE.test(messageOf(cause))) return error;
+  return new DiskError("open", folder, new Error(`${messageOf(cause)}: ${DAMAGE_ADVICE}`, { cause }));
+}
+
+async function findGap(file: string): Promise<number | undefined> {
+  const handle = await fs.open(file);
+  try {
+    const inspector = new LogInspector();
+    const block = Buffer.alloc(LOG_BLOCK_BYTES);
+    for (;;) {
+      const { bytesRead } = await handle.read(block, 0, LOG_BLOCK_BYTES);
+      inspector.block(block.subarray(0, bytesRead));
+      if (bytesRead < LOG_BLOCK_BYTES || inspector.gapAt !== undefined) return inspector.gapAt;
+    }
+  } finally {
+    await handle.close();
+  }
+}

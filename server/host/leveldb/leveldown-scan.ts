@@ -1,0 +1,180 @@
+import type { LevelDownIterator } from "leveldown";
+import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import type { StoreRange, StoreRow, StoreScan } from "../../backend/store.ts";
+import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { plainBytes } from "../../base/bytes.ts";
+import { settle } from "./leveldown-database.ts";
+import { RECORDS, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
+import { collectYoungAfter } from "../v8/young-collection.ts";
+
+export interface ScanOptions {
+  readonly folder: string;
+  readonly range: StoreRange;
+  readonly open: (span: KeySpan) => LevelDownIterator;
+  /** The write that was under way when the scan was opened. It is part of the view. */
+  readonly writing: Promise<void> | undefined;
+  /** Runs a read when it has its place in libuv's pool and the database is open. */
+  readonly read: <T>(read: () => Promise<T>) => Promise<T>;
+  readonly onClosed: (scan: LeveldownScan) => void;
+  /** Throws it again. */
+  readonly onUnreadable: (error: unknown) => never;
+}
+
+/** An iterator, and where its range ends. */
+interface Cursor {
+  readonly iterator: LevelDownIterator;
+  readonly to: ByteString | undefined;
+}
+
+/**
+ * A view of a range that keeps no LevelDB iterator open across writes.
+ *
+ * An iterator holds a snapshot, so compactions keep several versions of a key, and these can end up in two files of one level.
+ * LevelDB 1.20, which leveldown bundles, may later compact only the file with the newer version, and the older one comes back
+ * (fixed in LevelDB 1.22). So the store ends a scan's iterator after every write. The scan continues with a new one, and undoes the
+ * writes from its `history`.
+ */
+export class LeveldownScan implements StoreScan {
+  readonly history: ScanHistory;
+  readonly #options: ScanOptions;
+  readonly #ended = Promise.withResolvers<void>();
+  /** The first key that has not been returned; undefined at the end. */
+  #position: ByteString | undefined;
+  #cursor: Cursor | undefined;
+  #reading: Promise<unknown> = Promise.resolve();
+  #released: Promise<void> = Promise.resolve();
+  #isCut = false;
+
+  constructor(options: ScanOptions) {
+    this.#options = options;
+    this.history = new ScanHistory(options.range);
+    this.#position = this.history.span.from;
+  }
+
+  /** Resolves when the scan is closed and LevelDB keeps nothing for it. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  async next(byteLimit: number): Promise<readonly StoreRow[]> {
+    await this.#options.writing;
+    // The rows of the slices before are garbage by now.
+    collectYoungAfter(byteLimit);
+    for (;;) {
+      const from = this.#position;
+      if (from === undefined) return [];
+      const { rows, next } = await this.#options.read(() => this.#slice(from, byteLimit));
+      this.#position = next === this.history.span.to ? undefined : next;
+      if (rows.length > 0) return rows;
+    }
+  }
+
+  async #slice(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+    this.#checkNotCut();
+    const current = await this.#currentRows(from, byteLimit);
+    this.#checkNotCut();
+    const slice = this.history.undo(current.rows, { from, to: current.next }, byteLimit);
+    // The iterator is ahead of the scan.
+    if (slice.next !== current.next) void this.release();
+    return slice;
+  }
+
+  /** The rows as they are now, without the records that were appended since the scan was opened. */
+  async #currentRows(from: ByteString, byteLimit: number): Promise<ScanSlice> {
+    const { span, appendedFrom } = this.history;
+    if (this.history.isAppended(from)) {
+      void this.release();
+      return { rows: [], next: least(RECORDS.to, span.to) };
+    }
+    const to = appendedFrom !== undefined && from < appendedFrom ? least(appendedFrom, span.to) : span.to;
+    const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }), to });
+    const reading = settle<Gathered>("scan", this.#options.folder, (done) =>
+      gather(cursor.iterator, [], byteLimit, done),
+    );
+    this.#reading = reading.catch(() => undefined);
+    const { rows, isComplete } = await reading.catch(this.#options.onUnreadable);
+    const last = rows.at(-1);
+    if (!isComplete && last) return { rows, next: `${byteString(last[0])}\0` };
+    void this.release();
+    return { rows, next: cursor.to };
+  }
+
+  #checkNotCut(): void {
+    if (this.#isCut) throw new ScanCutError();
+  }
+
+  /** Ends the current iterator once its read has finished. The next read opens another one. Never rejects. */
+  release(): Promise<void> {
+    const cursor = this.#cursor;
+    if (!cursor) return this.#released;
+    this.#cursor = undefined;
+    this.#released = Promise.all([this.#released, this.#reading]).then(
+      () => new Promise((resolve) => cursor.iterator.end(() => resolve())),
+    );
+    return this.#released;
+  }
+
+  rewind(): void {
+    void this.release();
+    this.#position = this.history.span.from;
+  }
+
+  /** Gives up the view: further reads fail with a ScanCutError. */
+  cut(): void {
+    this.#isCut = true;
+    this.history.clear();
+  }
+
+  get isCut(): boolean {
+    return this.#isCut;
+  }
+
+  async close(): Promise<void> {
+    this.cut();
+    await this.release();
+    this.#options.onClosed(this);
+    this.#ended.resolve();
+  }
+}
+
+function least(key: ByteString, other: ByteString | undefined): ByteString {
+  return other !== undefined && other < key ? other : key;
+}
+
+interface Gathered {
+  readonly rows: readonly StoreRow[];
+  /** Whether the iterator has reached the end of its range. */
+  readonly isComplete: boolean;
+}
+
+function gather(
+  iterator: LevelDownIterator,
+  rows: StoreRow[],
+  bytesLeft: number,
+  done: (error: Error | null, gathered?: Gathered) => void,
+): void {
+  iterator.next((error, key, value) => {
+    if (error) return done(error);
+    if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) return done(null, { rows, isComplete: true });
+    rows.push([plainBytes(key), plainBytes(value)]);
+    const left = takeReadAhead(iterator, rows, bytesLeft - key.length - value.length);
+    if (left <= 0) return done(null, { rows, isComplete: false });
+    gather(iterator, rows, left, done);
+  });
+}
+
+/**
+ * Takes what the iterator has read ahead, as many rows as are wanted, and returns how many bytes of them are left. leveldown would hand
+ * out each in a turn of its own, which costs more than the row itself; it keeps them from the last to the first, value before key.
+ */
+function takeReadAhead(iterator: LevelDownIterator, rows: StoreRow[], bytesLeft: number): number {
+  const { cache } = iterator as { readonly cache?: unknown };
+  let left = bytesLeft;
+  if (!Array.isArray(cache)) return left;
+  while (left > 0 && cache.length > 0) {
+    const [key, value] = [cache.pop() as Buffer, cache.pop() as Buffer];
+    rows.push([plainBytes(key), plainBytes(value)]);
+    left -= key.length + value.length;
+  }
+  return left;
+}

@@ -1,0 +1,338 @@
+import * as fs from "node:fs/promises";
+import * as path from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { LevelDown } from "leveldown";
+import type { Store, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
+import { bytesOf } from "../../base/byte-string.ts";
+import { plainBytes } from "../../base/bytes.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import { freeBytes } from "../disk/free-space.ts";
+import { Gate } from "../gate.ts";
+import { HeldFiles } from "./held-files.ts";
+import { keepHistory } from "./keep-history.ts";
+import { LeveldownBatch } from "./leveldown-batch.ts";
+import { asBuffer } from "./leveldown-bytes.ts";
+import { openDatabase, settle } from "./leveldown-database.ts";
+import { checkFiles, withAdvice } from "./leveldown-damage.ts";
+import { LeveldownScan } from "./leveldown-scan.ts";
+import { openFilesMax } from "../open-files-max.ts";
+import { noRoom, SPARE_BYTES, type SpareRoom } from "../disk/reserved-space.ts";
+import { collectYoungAfter } from "../v8/young-collection.ts";
+
+/**
+ * Reads that may be in libuv's pool at a time. Besides them there are at most one write, one compaction and one call
+ * of `held-files`, so a pool of MAX_CONCURRENT_READS + 3 + (whatever syncs the WAL) never lets a sync queue behind the store.
+ */
+export const MAX_CONCURRENT_READS = 2;
+
+/** LevelDB's block cache; values that are read often are also cached above, decoded. */
+const CACHE_BYTES = 32 * 1024 * 1024;
+/** Memory holds two of them. Records come in the order of their keys, so more files on level 0 cost little. */
+const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
+const FILE_BYTES = 8 * 1024 * 1024;
+/** How far a scan reads ahead in one go through the pool. */
+const SCAN_READ_AHEAD_BYTES = 256 * 1024;
+/** What LevelDB takes over of a batch in one turn of the event loop: 2000 rows, or fewer large ones. */
+const SLICE_BYTES = 4 * 1024 * 1024;
+const LEAST_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
+/** Beyond every key: ours begin with a bucket's name in ASCII. */
+const LAST_KEY = Buffer.alloc(16, 0xff);
+
+const DATABASE = {
+  cacheSize: CACHE_BYTES,
+  writeBufferSize: WRITE_BUFFER_BYTES,
+  maxFileSize: FILE_BYTES,
+  compression: false,
+};
+/** A scan that would have to keep more former rows is cut. Compactions wait for scans long before that (`replica/store/compactor`). */
+const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
+/** The store has a fifth of the open files, and LevelDB needs few of them: it maps its tables and closes them. */
+const HELD_FILES_SHARE = 1 / 10;
+const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
+
+/** What a running member adds; commands do without. */
+export interface StoreCare {
+  /** Released when the disk is full. */
+  readonly spare: SpareRoom;
+  /** The store cannot be read: nothing that it says can be trusted any more. */
+  readonly onUnreadable: (error: unknown) => void;
+}
+
+/** Opens or creates the store in a folder; refuses if another process has it open. */
+export async function openLeveldownStore(folder: string, care?: StoreCare): Promise<Store> {
+  await checkFiles(folder);
+  const database = await openDatabase(folder, DATABASE).catch((error: unknown) => {
+    throw withAdvice(error, folder);
+  });
+  return new LeveldownStore(folder, database, care);
+}
+
+/**
+ * The store over LevelDB. LevelDB orders batches by their arrival in its own threads, therefore one is handed
+ * over at a time. A failed write poisons the store: later writes fail too, because they would leave a gap.
+ *
+ * When LevelDB changes its log it closes the old one without syncing it. A synced batch in the new log could
+ * then survive a power cut that takes unsynced batches of the old one. So a synced write that follows unsynced
+ * ones first makes LevelDB write its buffer to a table file. Writers that always sync never pay for this.
+ *
+ * No compaction may see a write while an older snapshot exists (`leveldown-scan` says why). A write stays in LevelDB's write buffer
+ * at least until the next one begins, so each write waits until the snapshots from before the previous write are released.
+ *
+ * Once LevelDB has failed in the background, be it for a moment's full disk, it takes no write any more and leaves its
+ * half-written files lying. Opening it again removes them; so that is tried once before a full disk counts as a failure.
+ */
+class LeveldownStore implements Store {
+  readonly #folder: string;
+  readonly #care: StoreCare | undefined;
+  readonly #reads = new Gate(MAX_CONCURRENT_READS);
+  readonly #scans = new Set<LeveldownScan>();
+  readonly #lookups = new Set<Promise<unknown>>();
+  #heldFiles: HeldFiles | undefined;
+  #database: LevelDown;
+  /** For all writes of one slice; a large one would leave its memory in it for good. */
+  #smallBatch: LeveldownBatch;
+  #reopening: Promise<void> | undefined;
+  /** The write that is under way. It never rejects. */
+  #writing: Promise<void> | undefined;
+  /** Resolves when no snapshot is left that is older than the last write. */
+  #released: Promise<void> = Promise.resolve();
+  #lastWrite: Promise<void> = Promise.resolve();
+  #hasUnsynced = false;
+  #isClosed = false;
+  /** Why the database was last opened again. */
+  #lastFailure: unknown;
+
+  constructor(folder: string, database: LevelDown, care: StoreCare | undefined) {
+    this.#folder = folder;
+    this.#database = database;
+    this.#smallBatch = new LeveldownBatch(database);
+    this.#care = care;
+    this.#holdFiles();
+  }
+
+  #holdFiles(): void {
+    if (!this.#care) return;
+    this.#heldFiles = new HeldFiles(this.#folder, { ...HOLDING, maxFiles: openFilesMax() * HELD_FILES_SHARE });
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    if (keys.length === 0) return [];
+    const values = await this.#read(() => this.#lookUp(keys));
+    collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
+    return values.map((value) => value && plainBytes(value));
+  }
+
+  async #lookUp(keys: readonly Uint8Array[]): Promise<readonly (Buffer | undefined)[]> {
+    const lookup = settle<(Buffer | undefined)[]>("read", this.#folder, (done) =>
+      this.#database.getMany(keys as Buffer[], done as never),
+    );
+    this.#lookups.add(lookup);
+    try {
+      return await lookup;
+    } catch (error) {
+      return this.#unreadable(error);
+    } finally {
+      this.#lookups.delete(lookup);
+    }
+  }
+
+  /** Waits outside the gate while the database is opened again. */
+  async #read<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      await this.#reopening;
+      const done = await this.#reads.run(async () => (this.#reopening ? undefined : { value: await read() }));
+      if (done) return done.value;
+    }
+  }
+
+  /** Reads that outlive the store fail, and mean nothing. */
+  #unreadable(error: unknown): never {
+    if (!this.#isClosed) this.#care?.onUnreadable(error);
+    throw error;
+  }
+
+  write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void> {
+    return this.#inOrder(async () => {
+      const written = Promise.withResolvers<void>();
+      this.#writing = written.promise;
+      try {
+        if (this.#scans.size > 0) await this.#keepForScans(operations);
+        await this.#writeNow(operations, options.sync);
+      } finally {
+        this.#released = this.#releaseSnapshots();
+        this.#writing = undefined;
+        written.resolve();
+      }
+    });
+  }
+
+  async #keepForScans(operations: readonly StoreOperation[]): Promise<void> {
+    const scans = [...this.#scans].filter((scan) => !scan.isCut);
+    const histories = scans.map(({ history }) => history);
+    await keepHistory(this.#database, this.#folder, histories, operations).catch((error: unknown) =>
+      this.#unreadable(error),
+    );
+    for (const scan of scans) if (scan.history.bytes > MAX_HISTORY_BYTES) scan.cut();
+  }
+
+  /** LevelDB must not be called once it closes: that ends the process. */
+  #inOrder(write: () => Promise<void>): Promise<void> {
+    if (this.#isClosed) return Promise.reject(this.#closedError("write"));
+    const writing = this.#lastWrite.then(() => this.#released).then(write);
+    this.#lastWrite = writing;
+    // Whoever waits for this very write sees the failure; the chain alone must not count as unhandled.
+    writing.catch(() => {});
+    return writing;
+  }
+
+  async #writeNow(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
+    if (sync && this.#hasUnsynced) await this.#flushWriteBuffer();
+    try {
+      await this.#batch(operations, sync);
+    } catch (error) {
+      // What came before is in the log. A batch that is there in part goes when that is read, and is written anew.
+      if (!sync) throw error;
+      await this.#openAgain(error);
+      await this.#batch(operations, sync);
+    }
+    if (!sync) this.#hasUnsynced = true;
+  }
+
+  /** One atomic batch. LevelDB takes over its rows on the event loop: with many, others have their turn in between. */
+  async #batch(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
+    const isLarge = operations.reduce((bytes, operation) => bytes + costOf(operation), 0) > SLICE_BYTES;
+    const batch = isLarge ? new LeveldownBatch(this.#database) : this.#smallBatch;
+    let bytes = 0;
+    for (const operation of operations) {
+      batch.add(operation);
+      bytes += costOf(operation);
+      if (bytes <= SLICE_BYTES) continue;
+      bytes = 0;
+      await nextTurn();
+    }
+    return settle("write", this.#folder, (done) => batch.write(sync, done));
+  }
+
+  /** Compacting an empty range flushes the write buffer to a synced table file, and does nothing else. */
+  async #flushWriteBuffer(): Promise<void> {
+    await settle("flush", this.#folder, (done) => this.#database.compactRange(LAST_KEY, LAST_KEY, done));
+    this.#hasUnsynced = false;
+  }
+
+  scan(range: StoreRange): StoreScan {
+    const scan = new LeveldownScan({
+      range,
+      folder: this.#folder,
+      open: ({ from, to }) => {
+        if (this.#isClosed) throw this.#closedError("scan");
+        const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
+        return this.#database.iterator({ ...bounds, highWaterMark: SCAN_READ_AHEAD_BYTES });
+      },
+      writing: this.#writing,
+      read: (read) => this.#read(read),
+      onClosed: (closed) => this.#scans.delete(closed),
+      onUnreadable: (error) => this.#unreadable(error),
+    });
+    this.#scans.add(scan);
+    return scan;
+  }
+
+  /** Resolves when LevelDB has released every snapshot that it holds now. Iterators hold one, and so does `getMany`. */
+  async #releaseSnapshots(): Promise<void> {
+    await Promise.allSettled([...this.#lookups, ...[...this.#scans].map((scan) => scan.release())]);
+  }
+
+  async compact(range: StoreRange): Promise<void> {
+    await this.#reopening;
+    await this.#released;
+    // It writes before it deletes: with nothing in reserve a full disk would be the end.
+    if (this.#care && !(await this.#care.spare.secure())) throw new DiskError("compact", this.#folder, noRoom());
+    if (this.#isClosed) throw this.#closedError("compact");
+    const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
+    const before = this.#database;
+    await settle("compact", this.#folder, (done) => this.#database.compactRange(asBuffer(range.from), to, done));
+    // If that fails, the files go a little later.
+    if (this.#scans.size > 0) this.#freeAfterScans().catch(() => {});
+    await this.#heldFiles?.look();
+    // LevelDB tells nobody that this has failed. It shows in the next write: one that deletes what is not there.
+    let failure: unknown;
+    await this.#inOrder(async () => {
+      // A write that came meanwhile has met it.
+      if (this.#database !== before) failure = this.#lastFailure;
+      try {
+        await this.#batch([{ key: LAST_KEY, value: undefined }], false);
+      } catch (error) {
+        failure = error;
+        await this.#openAgain(error);
+      }
+    });
+    if (failure !== undefined) throw failure;
+  }
+
+  /** The files that scans still read stay after a compaction, and LevelDB looks at them again only when it next writes a table. */
+  async #freeAfterScans(): Promise<void> {
+    await Promise.all([...this.#scans].map((scan) => scan.ended));
+    await this.#inOrder(() => this.#flushWriteBuffer());
+  }
+
+  #closedError(operation: string): DiskError {
+    return new DiskError(operation, this.#folder, new Error("the store is closed"));
+  }
+
+  async hasRoomFor(bytes: number): Promise<boolean> {
+    return (await freeBytes(this.#folder)) >= bytes + 2 * SPARE_BYTES;
+  }
+
+  /** After a failure for want of room; any other is final, and so is one that stays. */
+  async #openAgain(cause: unknown): Promise<void> {
+    if (!(cause instanceof DiskError) || !cause.isFull) throw cause;
+    this.#lastFailure = cause;
+    const reopening = this.#reopen();
+    this.#reopening = reopening;
+    // Whoever reads waits for it, and fails with it.
+    reopening.catch(() => {});
+    await reopening;
+    this.#reopening = undefined;
+  }
+
+  async #reopen(): Promise<void> {
+    await this.#releaseSnapshots();
+    await settle("close", this.#folder, (done) => this.#database.close(done));
+    // The opening deletes half-written files, needs their room, and uses their names again.
+    await this.#heldFiles?.stop();
+    await this.#care?.spare.release();
+    this.#database = await openDatabase(this.#folder, DATABASE);
+    this.#smallBatch = new LeveldownBatch(this.#database);
+    // What had filled the disk may have been our own half-written files.
+    this.#care?.spare.hold();
+    this.#holdFiles();
+  }
+
+  async sizeOnDisk(): Promise<number> {
+    try {
+      const names = await fs.readdir(this.#folder);
+      const sizes = await Promise.all(names.map((name) => sizeOf(path.join(this.#folder, name))));
+      return sizes.reduce((sum, size) => sum + size, 0);
+    } catch (error) {
+      throw new DiskError("measure", this.#folder, error);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#lastWrite.catch(() => {});
+    await this.#releaseSnapshots();
+    await this.#heldFiles?.stop();
+    await settle("close", this.#folder, (done) => this.#database.close(done));
+  }
+}
+
+/** LevelDB deletes files behind our back. */
+async function sizeOf(file: string): Promise<number> {
+  const stats = await fs.stat(file).catch(() => undefined);
+  return stats?.size ?? 0;
+}
+
+function costOf({ key, value }: StoreOperation): number {
+  return Math.max(LEAST_ROW_BYTES, key.length + (value?.length ?? 0));
+}

@@ -1,0 +1,83 @@
+import { bucketRange } from "../../backend/buckets.ts";
+import type { StoreRange, StoreRow } from "../../backend/store.ts";
+import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
+import { SortedMap } from "../../base/sorted-map.ts";
+
+/** The bucket `key`. Nearly all writes append to it. */
+export const RECORDS = {
+  from: byteString(bucketRange("key").from),
+  to: byteString(bucketRange("lease").from),
+} as const;
+
+/** The memory that a kept row takes besides its bytes. */
+const ROW_BYTES = 150;
+
+/** A half-open range of keys; `to` undefined means "to the end". */
+export interface KeySpan {
+  readonly from: ByteString;
+  readonly to: ByteString | undefined;
+}
+
+/** Rows in key order, and the key at which the scan continues; undefined if it is complete. */
+export interface ScanSlice {
+  readonly rows: readonly StoreRow[];
+  readonly next: ByteString | undefined;
+}
+
+/** What the rows in a scan's range held before the writes since the scan was opened. With it, the current rows give the scan's view. */
+export class ScanHistory {
+  readonly span: KeySpan;
+  /** The records from this key on were appended after the scan was opened, so none of them needs an entry. */
+  appendedFrom: ByteString | undefined;
+  /** A value of undefined means that the row did not exist. */
+  #before = new SortedMap<{ readonly value: Uint8Array | undefined }>();
+  #bytes = 0;
+
+  constructor({ from, to }: StoreRange) {
+    this.span = { from: byteString(from), to: to && byteString(to) };
+  }
+
+  /** The memory that it holds. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether the row's value must be kept before the row is written. */
+  needs(key: ByteString): boolean {
+    const { from, to } = this.span;
+    return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#before.get(key);
+  }
+
+  isAppended(key: ByteString): boolean {
+    return this.appendedFrom !== undefined && key >= this.appendedFrom && key < RECORDS.to;
+  }
+
+  keep(key: ByteString, value: Uint8Array | undefined): void {
+    this.#before.set(key, { value });
+    this.#bytes += key.length + (value?.length ?? 0) + ROW_BYTES;
+  }
+
+  clear(): void {
+    this.#before = new SortedMap();
+    this.#bytes = 0;
+  }
+
+  /** Turns the current rows of a span into the former ones. Stops early once it has put back `byteLimit` bytes. */
+  undo(current: readonly StoreRow[], { from, to }: KeySpan, byteLimit: number): ScanSlice {
+    const changed: (readonly [ByteString, Uint8Array | undefined])[] = [];
+    let bytes = 0;
+    const rest = this.#before.scan(from, to, Infinity, (key, { value }) => {
+      changed.push([key, value]);
+      bytes += key.length + (value?.length ?? 0);
+      return bytes < byteLimit;
+    });
+    if (changed.length === 0) return { rows: current, next: to };
+    const values = new Map([...current.map(([key, value]) => [byteString(key), value] as const), ...changed]);
+    const keys = [...values.keys()].filter((key) => rest === undefined || key < rest).toSorted();
+    const rows = keys.flatMap((key): StoreRow[] => {
+      const value = values.get(key);
+      return value ? [[bytesOf(key), value]] : [];
+    });
+    return { rows, next: rest ?? to };
+  }
+}

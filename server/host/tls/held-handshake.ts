@@ -1,0 +1,115 @@
+import { readSync } from "node:fs";
+import type { TLSSocket } from "node:tls";
+import { after, type RunningTimer } from "../../timers/after.ts";
+
+/** As long as Node's own server waits for a handshake. */
+const HANDSHAKE_TIMEOUT_MS = 120_000;
+/** Each pause is this much longer than the last: a handshake takes a fifth longer at most, and a silent one costs 60 reads. */
+const BACKOFF = 1.2;
+const scratch = Buffer.allocUnsafeSlow(16 * 1024);
+
+/** Node's handle of a TLS socket. Node itself uses `receive` for what was read before the handshake began. */
+interface TlsHandle {
+  readonly fd: number;
+  reading: boolean;
+  onerror: (error: Error & { readonly library?: string }) => void;
+  readStart(): number;
+  readStop(): number;
+  receive(bytes: Buffer): void;
+}
+
+export interface HandshakeHold {
+  /** Input that has been read already, and has had its turn. */
+  readonly first?: Buffer | undefined;
+  /** Resolves when so many more bytes of input may be worked on. */
+  readonly turn?: ((bytes: number) => Promise<void>) | undefined;
+  /** Gives OpenSSL what it may see of the input. Throws to end the connection. */
+  readonly screen: (input: Buffer, pass: (bytes: Buffer) => void) => void;
+}
+
+/**
+ * Stands between a connected socket and OpenSSL until the handshake is done; afterwards Node reads as usual, at no extra cost.
+ *
+ * Node has no hook there. A stream of JavaScript beneath TLS would be one, but every later byte would pay for it. So Node's reading is
+ * stopped, and the file descriptor is polled.
+ */
+export class HeldHandshake {
+  readonly #socket: TLSSocket;
+  readonly #hold: HandshakeHold;
+  #timer: RunningTimer | undefined;
+  #pauseMs = 1;
+  #pausedMs = 0;
+  #isHeld = true;
+
+  constructor(socket: TLSSocket, hold: HandshakeHold) {
+    this.#socket = socket;
+    this.#hold = hold;
+  }
+
+  start(): void {
+    const handle = this.#handle();
+    if (!handle) return;
+    handle.readStop();
+    // Node starts reading unless it believes that it has.
+    handle.reading = true;
+    const { onerror } = handle;
+    // OpenSSL's own check of the chain, whose verdict nobody asks, leaves its errors behind, and Node would fail the next read with them.
+    // A handshake that has failed says so in the name of the SSL library.
+    // oxlint-disable-next-line unicorn/prefer-add-event-listener -- a handle has no listeners
+    handle.onerror = (error) => {
+      if (!this.#isHeld || error.library === undefined || error.message.includes("SSL routines"))
+        onerror.call(handle, error);
+    };
+    this.#socket.prependOnceListener("secure", () => this.#release());
+    this.#socket.once("close", () => this.#timer?.cancel());
+    this.#run().catch((error: unknown) => this.#socket.destroy(error as Error));
+  }
+
+  async #run(): Promise<void> {
+    const { first, turn, screen } = this.#hold;
+    const pass = (bytes: Buffer): void => this.#handle()?.receive(bytes);
+    // The socket's owner adds its listeners first.
+    await Promise.resolve();
+    if (first) screen(first, pass);
+    for (let handle = this.#handle(); handle; handle = this.#handle()) {
+      if (!this.#isHeld) return;
+      const input = readNow(handle.fd);
+      if (input === undefined) await this.#pause();
+      // Node finds the end of the input, too.
+      else if (input.length === 0) this.#release();
+      else {
+        await (turn ? turn(input.length) : new Promise(setImmediate));
+        screen(input, pass);
+      }
+    }
+  }
+
+  #pause(): Promise<void> {
+    if (this.#pausedMs > HANDSHAKE_TIMEOUT_MS) throw new Error("tls: handshake timed out");
+    this.#pauseMs *= BACKOFF;
+    this.#pausedMs += this.#pauseMs;
+    return new Promise((resolve) => (this.#timer = after(this.#pauseMs, resolve)));
+  }
+
+  #release(): void {
+    this.#isHeld = false;
+    // Clears those errors.
+    this.#socket.getX509Certificate();
+    this.#handle()?.readStart();
+  }
+
+  #handle(): TlsHandle | undefined {
+    const { _handle: handle, destroyed } = this.#socket as TLSSocket & { readonly _handle?: TlsHandle | null };
+    return !destroyed && handle && handle.fd >= 0 ? handle : undefined;
+  }
+}
+
+/** Undefined: nothing has come yet. Empty: nothing will. */
+function readNow(fd: number): Buffer | undefined {
+  try {
+    return Buffer.from(scratch.subarray(0, readSync(fd, scratch)));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EAGAIN") return undefined;
+    throw error;
+  }
+}

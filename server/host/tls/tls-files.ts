@@ -1,0 +1,128 @@
+import type { Socket } from "node:net";
+import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
+import { bufferedInput } from "../../ports/buffered-input.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { CLIENT, SERVER } from "../x509/certificate-chain.ts";
+import { CertificateJudge } from "../x509/verifier.ts";
+import { hostRefusal } from "../x509/certificate-names.ts";
+import { callerCheck, nameRefusal, type CertificateRules } from "../x509/certificate-rules.ts";
+import { guardRecords } from "./guard-records.ts";
+import { paceRecords } from "./pace-records.ts";
+import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
+import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
+
+/** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
+export interface TlsFiles extends TlsProtocol, CertificateRules {
+  /** What is shown to whoever connects. */
+  readonly certFile: string | undefined;
+  readonly keyFile: string | undefined;
+  /** What is shown when this side connects; where absent, the same. */
+  readonly clientCertFile?: string | undefined;
+  readonly clientKeyFile?: string | undefined;
+  /** Who vouches for the other side; where absent, the authorities that the system trusts. */
+  readonly trustedCaFile?: string | undefined;
+  /** Whether whoever connects has to show a certificate; a trusted CA asks for that as well, as in etcd. */
+  readonly clientCertAuth?: boolean | undefined;
+}
+
+/** The listening side of TLS. Certificates are read again for new connections when their files have changed. */
+export class ServerTls {
+  readonly #material: FreshMaterial;
+  readonly #asksForCertificates: boolean;
+  readonly #judge: CertificateJudge;
+  readonly #callerRefusal: ReturnType<typeof callerCheck>;
+
+  /** Throws a TlsFileError. */
+  constructor(files: TlsFiles, logger: Logger) {
+    const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
+    this.#material = new FreshMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
+    this.#judge = new CertificateJudge(this.#material, CLIENT);
+    this.#callerRefusal = callerCheck(files);
+    this.#asksForCertificates = clientCertAuth || trustedCaFile !== undefined;
+  }
+
+  /**
+   * Begins the handshake of a connection; each later step of it waits for `turn`. The result emits "secure" when that is done, and
+   * has to pass `refusalOf` then.
+   */
+  accept(plain: Socket, protocols: readonly string[], turn: (bytes: number) => Promise<void>): TLSSocket {
+    // Node would give it to OpenSSL unseen.
+    const first = bufferedInput(plain);
+    const socket = new TLSSocket(plain, {
+      isServer: true,
+      secureContext: this.#material.freshContext(),
+      ALPNProtocols: [...protocols],
+      requestCert: this.#asksForCertificates,
+      // OpenSSL has other rules than the judge.
+      rejectUnauthorized: false,
+    });
+    // oxlint-disable-next-line no-underscore-dangle -- until then Node keeps the socket's errors for a server of its own
+    (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
+    guardRecords(socket);
+    paceRecords(socket);
+    screenCertificates(socket, { first, turn, otherSide: "client", judge: this.#judge });
+    return socket;
+  }
+
+  /** Why whoever has connected is refused; undefined: welcome. To be asked once, before anything is done for them. */
+  async refusalOf(socket: TLSSocket): Promise<string | undefined> {
+    if (!this.#asksForCertificates) return undefined;
+    const shown = provenCertificates(socket);
+    if (shown.length === 0) return "tls: client didn't provide a certificate";
+    return this.#callerRefusal(shown, socket.remoteAddress);
+  }
+}
+
+/** Opens a connection that is secured; whom it leads to is known before anything is sent. */
+export type TlsConnect = (options: ConnectionOptions) => TLSSocket;
+
+/** The connecting side of TLS, with what is in the files when a connection begins. Throws a TlsFileError. */
+export function clientTls(
+  files: TlsFiles,
+  logger: Logger,
+  { isVerified = true }: { readonly isVerified?: boolean } = {},
+): TlsConnect {
+  const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = files;
+  if ((clientCertFile === undefined) !== (clientKeyFile === undefined))
+    throw new TlsFileError(clientCertFile ?? clientKeyFile ?? "", "a client certificate and its key belong together");
+  const own =
+    clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
+  const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);
+  const judge = isVerified ? new CertificateJudge(material, SERVER) : undefined;
+  return (options) => {
+    const secureContext = material.freshContext();
+    // With an impossible path the socket fails at once. Naming a server on it would throw, and leave its error to nobody.
+    const servername = options.path ? undefined : options.servername;
+    // A session that is taken up again shows no certificates.
+    const socket = connect({ ...options, servername, secureContext, session: undefined, rejectUnauthorized: false });
+    // Not before: Node takes a new handle for each address that it tries.
+    socket.prependOnceListener("connect", () => {
+      guardRecords(socket);
+      screenCertificates(socket, { otherSide: "server", judge });
+    });
+    if (!isVerified) return socket;
+    // Node has no other place for a verdict of one's own. What was written before waits until these listeners are through.
+    socket.prependOnceListener("secureConnect", () => {
+      try {
+        const refusal = serverRefusal(socket, calledHost(options), files);
+        if (refusal !== undefined) socket.destroy(new Error(refusal));
+      } catch (error) {
+        socket.destroy(error as Error);
+      }
+    });
+    return socket;
+  };
+}
+
+/** As node:tls decides whom a certificate has to name. */
+function calledHost({ servername, host }: ConnectionOptions): string {
+  return servername || host || "localhost";
+}
+
+/** The names that whoever calls demands of a caller, it demands of whom it calls too: every member is both. */
+function serverRefusal(socket: TLSSocket, host: string, rules: CertificateRules): string | undefined {
+  const [own] = provenCertificates(socket);
+  if (!own) return "tls: server didn't provide a certificate";
+  const wrongHost = hostRefusal(own.names, host);
+  return wrongHost === undefined ? nameRefusal(own, rules) : `tls: failed to verify certificate: ${wrongHost}`;
+}

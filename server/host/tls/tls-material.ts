@@ -1,0 +1,197 @@
+import { ExplainedError } from "../../base/explained-error.ts";
+import { constants, createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { createSecureContext, getCiphers, type SecureContext, type SecureContextOptions } from "node:tls";
+import type { Logger } from "../../ports/logger.ts";
+import { pemCertificates } from "../x509/pem-certificates.ts";
+import { secureContextOf } from "./secure-context.ts";
+
+/** The lowest version of TLS that is spoken, as by etcd. */
+const MIN_VERSION = "TLSv1.2";
+
+/** Always offered where TLS 1.3 is spoken: like Go, which gives no choice among them. */
+const TLS_1_3_CIPHERS = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
+
+/**
+ * What Go offers for TLS 1.2 unless it is told otherwise (crypto/tls, defaultCipherSuites): every suite has forward secrecy.
+ * Node's own list has those of a static RSA key, too.
+ */
+const TLS_1_2_CIPHERS = [
+  "ECDHE-ECDSA-AES128-GCM-SHA256",
+  "ECDHE-RSA-AES128-GCM-SHA256",
+  "ECDHE-ECDSA-AES256-GCM-SHA384",
+  "ECDHE-RSA-AES256-GCM-SHA384",
+  "ECDHE-ECDSA-CHACHA20-POLY1305",
+  "ECDHE-RSA-CHACHA20-POLY1305",
+  "ECDHE-ECDSA-AES128-SHA",
+  "ECDHE-RSA-AES128-SHA",
+  "ECDHE-ECDSA-AES256-SHA",
+  "ECDHE-RSA-AES256-SHA",
+];
+
+/** Go takes RSA keys from 1024 bits on; OpenSSL's own level, 2, begins at 2048. */
+const GO_SECURITY_LEVEL = "@SECLEVEL=1";
+
+/**
+ * The other side is judged once, by what it shows in the first handshake. In a second one it could show any certificate, and a session
+ * that is taken up again has lost those between its own and the authority's.
+ */
+const ONE_HANDSHAKE = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
+
+/** What of TLS itself may be spoken. */
+export interface TlsProtocol {
+  readonly minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
+  readonly maxVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
+  /** OpenSSL's names; empty or absent: those that Go offers by default. */
+  readonly ciphers?: readonly string[] | undefined;
+}
+
+/** A file that TLS needs is missing, unreadable, or not what it should be; the message names it. */
+export class TlsFileError extends ExplainedError {
+  override readonly name = "TlsFileError";
+  readonly path: string;
+
+  constructor(path: string, problem: string, cause?: unknown) {
+    super(`${problem} (${path})`, { cause });
+    this.path = path;
+  }
+}
+
+export interface MaterialFiles {
+  readonly certFile: string | undefined;
+  readonly keyFile: string | undefined;
+  readonly caFile: string | undefined;
+  readonly protocol: TlsProtocol;
+}
+
+/** What is in the files. */
+export interface TlsMaterial extends SecureContextOptions {
+  /**
+   * Who vouches for the other side, in PEM; undefined: the authorities that the system trusts. OpenSSL tells callers whose
+   * certificates are wanted; whether one is good is not its decision.
+   */
+  readonly ca?: string[];
+}
+
+/** What is in the files, checked; files that have become unusable leave the last good content in place. */
+export class FreshMaterial {
+  readonly #files: MaterialFiles;
+  readonly #logger: Logger;
+  #stamp: string;
+  #current: TlsMaterial;
+  #context: SecureContext | undefined;
+
+  constructor(files: MaterialFiles, logger: Logger) {
+    this.#files = files;
+    this.#logger = logger;
+    this.#stamp = stampOf(files);
+    this.#current = readMaterial(files);
+  }
+
+  /** The same object for as long as the files are the same. */
+  get current(): TlsMaterial {
+    return this.#current;
+  }
+
+  /** For a connection that begins now: the files are read again if they have changed. */
+  freshContext(): SecureContext {
+    this.#refresh();
+    return (this.#context ??= secureContextOf(this.#current));
+  }
+
+  #refresh(): void {
+    const stamp = stampOf(this.#files);
+    if (stamp === this.#stamp) return;
+    this.#stamp = stamp;
+    try {
+      this.#current = readMaterial(this.#files);
+      this.#context = undefined;
+    } catch (error) {
+      this.#logger.warn("failed to read certificate files again", { error: (error as Error).message });
+    }
+  }
+}
+
+/** Changes whenever one of the files does, also when a link to it turns elsewhere. */
+function stampOf({ certFile, keyFile, caFile }: MaterialFiles): string {
+  return [certFile, keyFile, caFile]
+    .map((path) => {
+      try {
+        const stat = path === undefined ? undefined : statSync(path);
+        return stat ? `${String(stat.ino)}:${String(stat.size)}:${String(stat.ctimeMs)}` : "";
+      } catch {
+        // Reading it will say why.
+        return "";
+      }
+    })
+    .join(" ");
+}
+
+function readMaterial({ certFile, keyFile, caFile, protocol }: MaterialFiles): TlsMaterial {
+  const pair = certFile === undefined && keyFile === undefined ? {} : readPair(certFile, keyFile);
+  return { ...protocolOptions(protocol), ...pair, ...(caFile !== undefined && { ca: readAuthorities(caFile) }) };
+}
+
+/** Ciphers that OpenSSL was built without are left out: what is offered must be a part of what was asked for. */
+function protocolOptions({
+  minVersion = MIN_VERSION,
+  maxVersion,
+  ciphers = [],
+}: TlsProtocol): Omit<SecureContextOptions, "ca"> {
+  const known = new Set(getCiphers());
+  const offered = (ciphers.length > 0 ? ciphers : TLS_1_2_CIPHERS).filter((name) => known.has(name.toLowerCase()));
+  return {
+    minVersion,
+    secureOptions: ONE_HANDSHAKE,
+    ...(maxVersion !== undefined && { maxVersion }),
+    ciphers: [...new Set([...TLS_1_3_CIPHERS, ...offered, GO_SECURITY_LEVEL])].join(":"),
+  };
+}
+
+function readPair(certFile: string | undefined, keyFile: string | undefined): Omit<SecureContextOptions, "ca"> {
+  if (certFile === undefined || keyFile === undefined)
+    throw new TlsFileError(certFile ?? keyFile ?? "", "a certificate and its key belong together");
+  const cert = readFile(certFile, "certificate");
+  const key = readFile(keyFile, "key");
+  const certificate = parseCertificate(cert, certFile);
+  if (!certificate.checkPrivateKey(parseKey(key, keyFile)))
+    throw new TlsFileError(keyFile, `the key does not belong to the certificate in ${certFile}`);
+  try {
+    createSecureContext({ ...protocolOptions({}), cert, key });
+  } catch (error) {
+    throw new TlsFileError(certFile, `the certificates cannot be used: ${(error as Error).message}`, error);
+  }
+  return { cert, key };
+}
+
+/** Each certificate of the file by itself, since OpenSSL would pass over what it cannot read. */
+function readAuthorities(path: string): string[] {
+  const blocks = pemCertificates(readFile(path, "CA").toString("latin1"));
+  if (blocks.length === 0) throw new TlsFileError(path, "the CA file holds no PEM certificate");
+  for (const block of blocks) parseCertificate(Buffer.from(block), path);
+  return blocks;
+}
+
+function readFile(path: string, what: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new TlsFileError(path, `cannot read the ${what} file: ${(error as Error).message}`, error);
+  }
+}
+
+function parseCertificate(pem: Buffer, path: string): X509Certificate {
+  try {
+    return new X509Certificate(pem);
+  } catch (error) {
+    throw new TlsFileError(path, "the file holds no PEM certificate", error);
+  }
+}
+
+function parseKey(pem: Buffer, path: string): KeyObject {
+  try {
+    return createPrivateKey(pem);
+  } catch (error) {
+    throw new TlsFileError(path, "the file holds no PEM private key that can be used without a password", error);
+  }
+}

@@ -1,0 +1,60 @@
+import { existsSync } from "node:fs";
+import { mkdir, rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { issueCertificate, type IssuedCertificate } from "./issue-certificate.ts";
+
+const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
+
+export interface SelfSignedOptions {
+  /** Where etcd keeps them: `<data-dir>/fixtures/client` or `<data-dir>/fixtures/peer`. */
+  readonly folder: string;
+  /** Addresses and names that the certificate is for: the hosts of the listen URLs. */
+  readonly hosts: readonly string[];
+  readonly validityYears: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** A certificate and its key on disk. */
+export interface SelfSigned {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/**
+ * The certificate of --auto-tls and --peer-auto-tls: the one that is there, or a new one that vouches for itself. Who
+ * connects cannot verify it, so it keeps listeners out, not impostors.
+ */
+export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned> {
+  const { folder, logger } = options;
+  const certFile = join(folder, "cert.pem");
+  const keyFile = join(folder, "key.pem");
+  if (existsSync(certFile) && existsSync(keyFile)) return { certFile, keyFile };
+  const { certificate, key } = await generate(options);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  // The key comes first: a crash in between leaves a key alone, which is made anew.
+  await place(keyFile, key, 0o600);
+  await place(certFile, certificate, 0o644);
+  logger.info("created cert file", { path: certFile });
+  logger.info("created key file", { path: keyFile });
+  return { certFile, keyFile };
+}
+
+async function generate({ hosts, validityYears, clock, logger }: SelfSignedOptions): Promise<IssuedCertificate> {
+  if (!(validityYears > 0)) throw new Error("selfSignedCertValidity is invalid, it should be greater than 0");
+  const notBefore = new Date(clock.unixMs());
+  const notAfter = new Date(clock.unixMs() + validityYears * YEAR_MS);
+  logger.warn("automatically generate certificates", {
+    "certificate-validity-bound-not-after": notAfter.toISOString(),
+  });
+  const named = hosts.filter((host) => host !== "");
+  return issueCertificate({ subject: "O=etcd", hosts: named, isAuthority: true, notBefore, notAfter });
+}
+
+async function place(path: string, pem: string, mode: number): Promise<void> {
+  const fresh = `${path}.tmp`;
+  await writeFile(fresh, pem, { mode });
+  await rename(fresh, path);
+}

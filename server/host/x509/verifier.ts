@@ -1,0 +1,55 @@
+import { X509Certificate } from "node:crypto";
+import { getCACertificates } from "node:tls";
+import { chainRefusal, type Purpose } from "./certificate-chain.ts";
+import { readCertificate, type Certificate } from "./certificate.ts";
+import { nodeClock } from "../node-clock.ts";
+import { trustSystemAuthorities } from "./system-authorities.ts";
+import type { FreshMaterial, TlsMaterial } from "../tls/tls-material.ts";
+
+/**
+ * Decides on certificates as Go does, and so every member of etcd. OpenSSL's own verdict is not asked: it refuses what
+ * clusters run with (keys that are said to be for encipherment alone, an intermediate authority that is trusted without its
+ * root, key identifiers that do not fit).
+ */
+export class CertificateJudge {
+  readonly #material: FreshMaterial;
+  readonly #purpose: Purpose;
+  #known: TlsMaterial | undefined;
+  #trusted: readonly Certificate[] = [];
+
+  /** Of whom the files of the material trust. */
+  constructor(material: FreshMaterial, purpose: Purpose) {
+    this.#material = material;
+    this.#purpose = purpose;
+  }
+
+  /** Why nobody who is trusted vouches for the first of these; undefined: somebody does. */
+  refusalOf(shown: readonly Certificate[]): string | undefined {
+    this.#readAuthorities();
+    const refusal = chainRefusal(shown, { trusted: this.#trusted, purpose: this.#purpose, nowMs: nodeClock.unixMs() });
+    return refusal && `tls: failed to verify certificate: ${refusal}`;
+  }
+
+  #readAuthorities(): void {
+    const { current } = this.#material;
+    if (current === this.#known) return;
+    this.#trusted = readAuthorities(current.ca ?? defaultAuthorities());
+    this.#known = current;
+  }
+}
+
+function defaultAuthorities(): readonly string[] {
+  trustSystemAuthorities();
+  return getCACertificates("default");
+}
+
+/** One that cannot be read must not cost all others. */
+function readAuthorities(pems: readonly string[]): readonly Certificate[] {
+  return pems.flatMap((pem) => {
+    try {
+      return [readCertificate(new X509Certificate(pem))];
+    } catch {
+      return [];
+    }
+  });
+}

@@ -1,0 +1,33 @@
+import { statSync, unlinkSync } from "node:fs";
+import { connect } from "node:net";
+import type { ServerUrl } from "../../config/server-url.ts";
+import { listenTarget } from "../../grpc/listen-target.ts";
+import type { SharedListener } from "../../grpc/shared-listener.ts";
+
+/** The URLs of each address: one listener serves them all, and tells by the first byte whether there is TLS. */
+export function byAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerUrl[]> {
+  return Map.groupBy(urls, (url) =>
+    "host" in url && url.port !== 0 ? `${url.host}:${String(url.port)}` : url.text,
+  ).values();
+}
+
+/** Binds a listen URL. A socket in the file system that a killed process has left behind is taken over, as etcd does. */
+export async function bindUrl(listener: SharedListener, url: Parameters<typeof listenTarget>[0]): Promise<void> {
+  if ("path" in url && isSocket(url.path) && !(await isServed(url.path))) unlinkSync(url.path);
+  await listener.listen(listenTarget(url));
+}
+
+function isSocket(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isSocket() === true;
+}
+
+/** Whether somebody takes connections there. */
+function isServed(path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(path, () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.on("error", (error: NodeJS.ErrnoException) => resolve(error.code !== "ECONNREFUSED"));
+  });
+}

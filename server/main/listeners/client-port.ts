@@ -1,0 +1,263 @@
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
+import { ExplainedError } from "../../base/explained-error.ts";
+import { must } from "../../base/assert.ts";
+import type { Config } from "../../config/config.ts";
+import { collectYoungAfter } from "../../host/v8/young-collection.ts";
+import { fileShares } from "../../config/file-shares.ts";
+import { openFilesMax } from "../../host/open-files-max.ts";
+import { isTlsUrl, type ServerUrl } from "../../config/server-url.ts";
+import { ConnectionShare } from "../../grpc/connection-share.ts";
+import type { GrpcServerOptions } from "../../grpc/grpc-server-options.ts";
+import { GrpcServer } from "../../grpc/grpc-server.ts";
+import type { HttpAnswer } from "../../grpc/guarded-requests.ts";
+import { httpServers, type HttpServers } from "../../grpc/http-servers.ts";
+import { SharedListener, type ListenerTls, type Protocols } from "../../grpc/shared-listener.ts";
+import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { ConnectionThreads } from "../../relay/connection-threads.ts";
+import type { BoundMethod } from "../../rpc/service.ts";
+import { isSecure } from "../../rpc/tls-peer.ts";
+import { bindUrl, byAddress } from "./bind-url.ts";
+import { clientAccounts } from "../client-accounts.ts";
+import { logRejection } from "./client-rejections.ts";
+import { EarlyConnections } from "./early-connections.ts";
+
+/** etcd's grpc overhead on top of --max-request-bytes. */
+const GRPC_OVERHEAD_BYTES = 512 * 1024;
+
+/** grpc-go's, where --grpc-keepalive-min-time is 0. */
+const DEFAULT_MIN_PING_MS = 5 * 60 * 1000;
+
+/** The largest message that a client may send, and where watch responses are split. */
+export function maxMessageBytes(config: Config): number {
+  return config.maxRequestBytes + GRPC_OVERHEAD_BYTES;
+}
+
+/** Plain HTTP on the client URLs. */
+export interface HttpServices {
+  readonly all: HttpAnswer;
+  /** What the URLs for metrics answer. */
+  readonly probes: HttpAnswer;
+  /** What the URL for health answers. */
+  readonly health: HttpAnswer;
+  readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+}
+
+/** What is served on the client URLs. */
+export interface ClientServices extends GrpcServices {
+  readonly http: HttpServices;
+}
+
+/** The part of it that is gRPC. */
+export interface GrpcServices {
+  readonly methods: readonly BoundMethod[];
+  readonly onCallStart?: GrpcServerOptions["onCallStart"];
+  readonly onCallEnd?: GrpcServerOptions["onCallEnd"];
+  readonly onReceived?: GrpcServerOptions["onReceived"];
+  readonly onSent?: GrpcServerOptions["onSent"];
+}
+
+/** Which pages a URL has. */
+type Pages = "all" | "probes" | "health";
+
+/** What a URL is for. */
+interface Served {
+  readonly grpc: boolean;
+  readonly http: Pages | "none";
+}
+
+/**
+ * The client URLs. They are bound first, so that a used port ends the start before the disk is touched; connections
+ * that come early wait until there is something to serve.
+ */
+export class ClientPort {
+  /** What clients hold of the memory, on all URLs together. */
+  readonly accounts: SocketAccounts;
+  readonly #config: Config;
+  readonly #logger: Logger;
+  readonly #guard: ClientGuard;
+  readonly #share: ConnectionShare;
+  readonly #listeners: SharedListener[] = [];
+  readonly #urls: ServerUrl[] = [];
+  readonly #early = new EarlyConnections();
+  readonly #earlyProbes = new EarlyConnections();
+  #plainConnections = 0;
+  #threads: ConnectionThreads | undefined;
+  #grpc: GrpcServer | undefined;
+  #http: HttpServers | undefined;
+  #probes: HttpServers | undefined;
+  #health: HttpServers | undefined;
+
+  constructor(config: Config, logger: Logger, guard: ClientGuard) {
+    this.#config = config;
+    this.#logger = logger;
+    this.#guard = guard;
+    this.accounts = clientAccounts(logger);
+    const { clientConnections } = fileShares(openFilesMax());
+    this.#share = new ConnectionShare(clientConnections, () => {
+      logger.warn("too many connections of clients; new ones are refused", { limit: clientConnections });
+    });
+  }
+
+  /** Open connections without TLS at the URLs that take both. */
+  get plainConnections(): number {
+    return this.#plainConnections;
+  }
+
+  /** Binds all of them; rejects with the URL that cannot be had. */
+  async listen(tls: ListenerTls | undefined, threads?: ConnectionThreads): Promise<void> {
+    this.#threads = threads;
+    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
+    const hasOwnHttp = listenClientHttpUrls.length > 0;
+    await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasOwnHttp ? "none" : "all" });
+    await this.#bindAll(listenClientHttpUrls, tls, { grpc: false, http: "all" });
+    await this.#bindAll(listenMetricsUrls, tls, { grpc: false, http: "probes" });
+  }
+
+  /** Binds one more, without TLS, that tells health and nothing else as soon as HTTP is started. */
+  async listenForHealth(url: ServerUrl): Promise<void> {
+    await this.#bind([url], undefined, { grpc: false, http: "health" });
+  }
+
+  /** Answers on the URLs for metrics, whatever the others wait for: probes and metrics are wanted most when there is no quorum. */
+  startProbes(probes: HttpAnswer): void {
+    this.#probes = httpServers(this.#guard, probes, this.accounts);
+    this.#earlyProbes.start();
+  }
+
+  /**
+   * Plain HTTP alone, from now on and whatever becomes of gRPC: who probes a member that waits gets an answer, and a
+   * gRPC client is hung up on, so that it tries another endpoint.
+   */
+  startHttp(http: HttpServices): void {
+    this.#makeHttp(http);
+    this.#early.start();
+  }
+
+  /** Serves both, the connections that have been waiting first. */
+  start(services: ClientServices): void {
+    this.#makeHttp(services.http);
+    this.startGrpc(services);
+  }
+
+  /** Serves gRPC where HTTP has been started before. */
+  startGrpc(services: GrpcServices): void {
+    const plain = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
+    const { onReceived, onSent } = services;
+    this.#grpc = new GrpcServer(services.methods, {
+      maxReceiveBytes: maxMessageBytes(this.#config),
+      maxConcurrentStreams: this.#config.maxConcurrentStreams,
+      maxTlsStreams: this.#config.compatibility.maxTlsStreams,
+      unreadableText: this.#config.compatibility.unreadableText,
+      keepaliveTimeMs: this.#config.grpcKeepaliveIntervalMs,
+      keepaliveTimeoutMs: this.#config.grpcKeepaliveTimeoutMs,
+      // 0 leaves it to the library in etcd: five minutes.
+      minPingIntervalMs: this.#config.grpcKeepaliveMinTimeMs || DEFAULT_MIN_PING_MS,
+      ...(plain && { onPlainRequest: plain }),
+      guard: this.#guard,
+      accounts: this.accounts,
+      ...(onReceived && { onReceived }),
+      ...(onSent && { onSent }),
+      onGarbage: collectYoungAfter,
+      ...(services.onCallStart && { onCallStart: services.onCallStart }),
+      ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
+    });
+    this.#early.start();
+    for (const url of this.#urls) {
+      this.#logger.info("ready to serve client requests", { address: url.text });
+      const kind = isTlsUrl(url)
+        ? "serving client traffic securely"
+        : "serving client traffic insecurely; this is strongly discouraged!";
+      this.#logger.info(kind, { traffic: "grpc+http", address: url.text });
+    }
+  }
+
+  /** Ends gRPC, with a while for running calls; HTTP goes on. */
+  async stopGrpc(graceMs: number): Promise<void> {
+    const grpc = this.#grpc;
+    this.#grpc = undefined;
+    await grpc?.stop(graceMs);
+  }
+
+  /** Lets running calls end for a while, then cuts every connection. */
+  async stop(graceMs: number): Promise<void> {
+    for (const listener of this.#listeners) listener.stopAccepting();
+    await this.stopGrpc(graceMs);
+    for (const listener of this.#listeners) listener.destroyConnections();
+  }
+
+  #makeHttp({ all, probes, health, upgrade }: HttpServices): void {
+    this.#health = httpServers(this.#guard, health, this.accounts);
+    this.#http = httpServers(this.#guard, all, this.accounts);
+    this.#http.http1.on("upgrade", upgrade);
+    if (!this.#probes) this.startProbes(probes);
+  }
+
+  #serveHttp(socket: Socket, kind: Pages, version: "http1" | "http2"): void {
+    const servers = { all: this.#http, probes: this.#probes, health: this.#health }[kind];
+    if (version === "http1") servers?.http1.emit("connection", socket);
+    else servers?.http2.serve(socket);
+  }
+
+  /** URLs with one address are one listener, which tells by the first byte whether there is TLS. */
+  async #bindAll(urls: readonly ServerUrl[], tls: ListenerTls | undefined, serves: Served): Promise<void> {
+    for (const same of byAddress(urls)) await this.#bind(same, tls, serves);
+  }
+
+  async #bind(urls: readonly ServerUrl[], tls: ListenerTls | undefined, { grpc, http }: Served): Promise<void> {
+    const url = must(urls[0], "there is a URL to bind");
+    const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
+    const count = (socket: Socket): void => {
+      this.accounts.countOpen(socket);
+      if (security === "both") this.#countIfPlain(socket);
+    };
+    const protocols: Protocols = {
+      guard: this.#guard,
+      share: this.#share,
+      accounts: this.accounts,
+      http1: (socket) => {
+        count(socket);
+        if (http === "none") socket.destroy();
+        else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http1"));
+      },
+      http2: (socket: Socket) => {
+        count(socket);
+        if (grpc) this.#whenStarted("all", socket, () => this.#serveGrpc(socket));
+        else if (http === "none") socket.destroy();
+        else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http2"));
+      },
+      onRejected: logRejection(this.#logger),
+    };
+    const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
+      alsoPlain: security === "both",
+      handOver: grpc && "host" in url ? this.#threads?.handOver(protocols, security) : undefined,
+    });
+    try {
+      await bindUrl(listener, url);
+    } catch (error) {
+      throw new ExplainedError(`cannot listen on ${url.text} for clients: ${(error as Error).message}`, {
+        cause: error,
+      });
+    }
+    this.#listeners.push(listener);
+    this.#urls.push(...urls);
+  }
+
+  #countIfPlain(socket: Socket): void {
+    if (socket.destroyed || isSecure(socket)) return;
+    this.#plainConnections++;
+    socket.once("close", () => this.#plainConnections--);
+  }
+
+  #serveGrpc(socket: Socket): void {
+    if (this.#grpc) this.#grpc.serve(socket);
+    else socket.destroy();
+  }
+
+  #whenStarted(kind: Pages, socket: Socket, serve: () => void): void {
+    (kind === "probes" ? this.#earlyProbes : this.#early).add(socket, serve);
+  }
+}

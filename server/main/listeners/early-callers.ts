@@ -1,0 +1,24 @@
+import type { Config } from "../../config/config.ts";
+import { isLoopback } from "../../config/member-local-address.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { pause } from "../../ports/pause.ts";
+import type { LogHome } from "../log-home.ts";
+
+/** Longer than peers wait between two attempts (`transport/dial-gate`): at a closed port, and through proxies or names that were gone. */
+const LOOPBACK_LISTEN_MS = 300;
+const LISTEN_MS = 1200;
+
+/** Listens at the peer port until each running member that misses this one has called; resolves with their peer URLs. */
+export async function earlyCallers(
+  config: Pick<Config, "initialAdvertisePeerUrls">,
+  logHome: Pick<LogHome, "callers">,
+): Promise<readonly string[]> {
+  await pause(nodeClock, callersMs(config));
+  return logHome.callers();
+}
+
+/** How long after the peer port has opened each running member that misses this one has called. */
+export function callersMs({ initialAdvertisePeerUrls }: Pick<Config, "initialAdvertisePeerUrls">): number {
+  const isLocal = initialAdvertisePeerUrls.every((url) => !("host" in url) || isLoopback(url.host));
+  return isLocal ? LOOPBACK_LISTEN_MS : LISTEN_MS;
+}

@@ -1,0 +1,50 @@
+import type { Socket } from "node:net";
+import { after } from "../../timers/after.ts";
+
+/** How often waiting connections are checked for clients that have disconnected. */
+const SWEEP_MS = 1000;
+
+/**
+ * Connections that wait until the member serves. That lasts as long as there is no quorum, so the sockets of probes that have
+ * disconnected meanwhile are closed.
+ */
+export class EarlyConnections {
+  readonly #waiting = new Map<Socket, () => void>();
+  #isStarted = false;
+  #isSweepDue = false;
+
+  /** Calls `serve` once `start` has been called, unless the client disconnects before that. */
+  add(socket: Socket, serve: () => void): void {
+    if (this.#isStarted) return serve();
+    this.#waiting.set(socket, serve);
+    this.#sweepLater();
+  }
+
+  start(): void {
+    this.#isStarted = true;
+    for (const serve of this.#waiting.values()) serve();
+    this.#waiting.clear();
+  }
+
+  #sweepLater(): void {
+    if (this.#isSweepDue || this.#waiting.size === 0) return;
+    this.#isSweepDue = true;
+    after(SWEEP_MS, () => this.#sweep(), { keepsAlive: false });
+  }
+
+  #sweep(): void {
+    this.#isSweepDue = false;
+    for (const socket of this.#waiting.keys()) {
+      if (!socket.destroyed && !hasInputEnded(socket)) continue;
+      this.#waiting.delete(socket);
+      socket.destroy();
+    }
+    this.#sweepLater();
+  }
+}
+
+/** A stream emits "end" only after its buffered input has been read, and nothing reads a waiting request. */
+function hasInputEnded(socket: Socket): boolean {
+  // oxlint-disable-next-line no-underscore-dangle -- no public property has this
+  return (socket as Socket & { _readableState: { ended: boolean } })._readableState.ended;
+}

@@ -1,0 +1,120 @@
+import { createServer, type RequestListener } from "node:http";
+import type { Socket } from "node:net";
+import { must } from "../../base/assert.ts";
+import { ExplainedError } from "../../base/explained-error.ts";
+import type { Config } from "../../config/config.ts";
+import { fileShares } from "../../config/file-shares.ts";
+import { isTlsUrl } from "../../config/server-url.ts";
+import { ConnectionShare } from "../../grpc/connection-share.ts";
+import { guardRequests, type HttpAnswer } from "../../grpc/guarded-requests.ts";
+import { watchDeadlines } from "../../grpc/http-servers.ts";
+import { SharedListener, type ListenerTls } from "../../grpc/shared-listener.ts";
+import { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import { openFilesMax } from "../../host/open-files-max.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { Logger } from "../../ports/logger.ts";
+import { ClientMemory } from "../../rpc/client-memory.ts";
+import { sendError } from "../../transport/http-exchange.ts";
+import { senderUrls } from "../../transport/network-identity.ts";
+import { PEER_SERVER_OPTIONS } from "../../transport/peer-http.ts";
+import { bindUrl, byAddress } from "./bind-url.ts";
+
+/** A question of members of a new cluster to each other before they are anybody: who has been born? */
+const MEMBERS_PATH = "/members";
+/** More URLs than the members of a cluster have. */
+const MAX_CALLERS = 32;
+/** For connections that have not said who they are: some 400 ordinary handshakes. */
+const MAX_STRANGERS_BYTES = 32 * 1024 * 1024;
+
+/**
+ * The peer URLs: bound early like the client's, served once the member knows who it is. Until then requests wait, but for
+ * the one that would wait for us while we wait for the asker: it is told at once that nobody is here yet.
+ */
+export class PeerPort {
+  readonly #config: Pick<Config, "listenPeerUrls">;
+  readonly #logger: Logger;
+  readonly #guard: ClientGuard;
+  readonly #share: ConnectionShare;
+  readonly #strangers = new SocketAccounts(new ClientMemory({ roomBytes: Infinity, maxBytes: MAX_STRANGERS_BYTES }));
+  readonly #listeners: SharedListener[] = [];
+  readonly #server = createServer(PEER_SERVER_OPTIONS);
+  readonly #early: Parameters<RequestListener>[] = [];
+
+  constructor(config: Pick<Config, "listenPeerUrls">, logger: Logger, guard: ClientGuard) {
+    this.#config = config;
+    this.#logger = logger;
+    this.#guard = guard;
+    watchDeadlines(this.#server);
+    const { peerConnections } = fileShares(openFilesMax());
+    const onFull = (): void => {
+      const advice = "too many connections to the peer port; those that are not known to be members' are closed";
+      logger.warn(advice, { limit: peerConnections });
+    };
+    this.#share = new ConnectionShare(peerConnections, onFull, { prefersTrusted: true });
+    this.#server.on("request", this.#onEarly);
+  }
+
+  /** Binds all of them; rejects with the URL that cannot be had. */
+  async listen(tls: ListenerTls | undefined): Promise<void> {
+    for (const urls of byAddress(this.#config.listenPeerUrls)) {
+      const url = must(urls[0], "there is a URL to bind");
+      const listener = new SharedListener(
+        {
+          guard: this.#guard,
+          share: this.#share,
+          accounts: this.#strangers,
+          http1: (socket) => this.#server.emit("connection", socket),
+          // Peers speak HTTP/1.1 only.
+          http2: (socket) => socket.destroy(),
+          onRejected: (error, remote) => {
+            this.#logger.warn("rejected connection on peer endpoint", { "remote-addr": remote, error: error.message });
+          },
+        },
+        urls.some(isTlsUrl) ? tls : undefined,
+        { alsoPlain: !urls.every(isTlsUrl) },
+      );
+      try {
+        await bindUrl(listener, url);
+      } catch (error) {
+        throw new ExplainedError(`cannot listen on ${url.text} for peers: ${(error as Error).message}`, {
+          cause: error,
+        });
+      }
+      this.#listeners.push(listener);
+    }
+  }
+
+  /** Serves, the requests that have been waiting first. */
+  start(answer: HttpAnswer): void {
+    const handler = guardRequests(this.#guard, answer);
+    this.#server.off("request", this.#onEarly).on("request", handler);
+    // Not at once: the log starts the port while it is still being put together.
+    queueMicrotask(() => {
+      for (const [request, response] of this.#early.splice(0)) handler(request, response);
+    });
+    this.#logger.info("serving peer traffic", { address: this.#config.listenPeerUrls.map((url) => url.text) });
+  }
+
+  /** The peer URLs of the members whose requests wait for this one to start. */
+  callers(): readonly string[] {
+    return [...new Set(this.#early.flatMap(([request]) => senderUrls(request.headers)))].slice(0, MAX_CALLERS);
+  }
+
+  /** A member is on the other side: the connection is not closed to make room for another one. */
+  trust(connection: Socket): void {
+    this.#share.trust(connection);
+  }
+
+  readonly #onEarly: RequestListener = (request, response) => {
+    if (request.url === MEMBERS_PATH)
+      sendError({ request, response, path: MEMBERS_PATH }, 503, "the member has not started yet");
+    else this.#early.push([request, response]);
+  };
+
+  stop(): void {
+    for (const listener of this.#listeners) {
+      listener.stopAccepting();
+      listener.destroyConnections();
+    }
+  }
+}

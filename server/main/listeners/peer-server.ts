@@ -1,0 +1,108 @@
+import type { Socket } from "node:net";
+import { hexId } from "../../base/ids.ts";
+import type { Config } from "../../config/config.ts";
+import { Consensus } from "../../consensus/consensus.ts";
+import { cryptoRandom } from "../../host/crypto-random.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import type { LogParts } from "../../node/node-options.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Log, LogStart } from "../../ports/log.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Metrics } from "../../ports/metrics.ts";
+import { peerHttpHandler, type PeerHandler } from "../../transport/peer-http.ts";
+import { PeerNetwork } from "../../transport/peer-network.ts";
+import { KnownLogs } from "../../volume/known-logs.ts";
+import type { LogHome, OpenLog, PeerSettings } from "../log-home.ts";
+import { memberPeerHandler } from "../pod/member-endpoints.ts";
+import { PeerPort } from "./peer-port.ts";
+import { withServerName } from "./peer-server-name.ts";
+import { peerClientTls, peerServerTls, type PeerTlsSettings } from "./peer-tls.ts";
+import type { SmallAnswer } from "../pod/small-http.ts";
+
+export interface LogHostOptions {
+  readonly config: Pick<Config, "listenPeerUrls">;
+  readonly tls: PeerTlsSettings;
+  readonly logger: Logger;
+  readonly guard: ClientGuard;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The peer port and the log of this process, in the thread that it is made in. */
+export class LogHost implements LogHome {
+  readonly #options: LogHostOptions;
+  readonly #port: PeerPort;
+  #isServed = false;
+  #serving: { readonly raft: PeerHandler; readonly network: PeerNetwork } | undefined;
+
+  constructor(options: LogHostOptions) {
+    this.#options = options;
+    this.#port = new PeerPort(options.config, options.logger, options.guard);
+  }
+
+  listen(): Promise<void> {
+    return this.#port.listen(peerServerTls(this.#options.tls, this.#options.logger));
+  }
+
+  async callers(): Promise<readonly string[]> {
+    return this.#port.callers();
+  }
+
+  serve(answer: SmallAnswer): void {
+    this.#start(
+      memberPeerHandler(answer, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),
+    );
+  }
+
+  async prepare(settings: PeerSettings): Promise<OpenLog> {
+    const logs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
+    return (start, parts) => this.#open(start, parts, settings, logs);
+  }
+
+  stop(): void {
+    this.#port.stop();
+  }
+
+  #start(handler: PeerHandler): void {
+    this.#isServed = true;
+    this.#port.start(handler);
+  }
+
+  #open(start: LogStart, parts: LogParts, settings: PeerSettings, logs: KnownLogs): Log {
+    const { clock, logger, metrics, onFatal: onFailure } = this.#options;
+    const tls = withServerName(peerClientTls(this.#options.tls, logger), settings.serverName);
+    return new Consensus({
+      ...start,
+      ...parts,
+      clock,
+      logger,
+      onFailure,
+      random: cryptoRandom,
+      connect: (handlers, peers) => {
+        const identity = { ...start, log: hexId(start.log) };
+        const network = new PeerNetwork({
+          ...identity,
+          ...settings,
+          handlers,
+          peers,
+          logs,
+          clock,
+          logger,
+          tls,
+          security: this.#options.tls.security,
+          metrics,
+        });
+        const onMember = (connection: Socket): void => {
+          this.#port.trust(connection);
+        };
+        const raft = peerHttpHandler({ handlers, network, clock: nodeClock, logger, onMember });
+        this.#serving = { raft, network };
+        if (!this.#isServed) this.#start(raft);
+        return network;
+      },
+    });
+  }
+}

@@ -1,0 +1,57 @@
+import { join } from "node:path";
+import type { Config, TlsConfig } from "../../config/config.ts";
+import { isTlsUrl, type ServerUrl } from "../../config/server-url.ts";
+import { nodeClock } from "../../host/node-clock.ts";
+import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { PeerTlsSettings } from "./peer-tls.ts";
+
+/** TLS on both ports; undefined where a port has none. */
+export interface MemberTls {
+  readonly clientServer: ServerTls | undefined;
+  readonly clientFiles: TlsFiles | undefined;
+  readonly peer: PeerTlsSettings;
+}
+
+/** TLS as configured: from files, or by certificates made on the spot. Rejects with the file that is wrong. */
+export async function tlsOf(config: Config, logger: Logger): Promise<MemberTls> {
+  const client = await filesOf(config, "client", config.clientTls, config.listenClientUrls, logger);
+  const peer = await filesOf(config, "peer", config.peerTls, config.listenPeerUrls, logger);
+  const metrics = [...config.listenMetricsUrls, ...config.listenClientHttpUrls];
+  if (!client && [...config.listenClientUrls, ...metrics].some(isTlsUrl)) {
+    throw new Error(
+      "cannot listen on a secure client URL: client TLS key/cert (--cert-file, --key-file) must be provided",
+    );
+  }
+  if (!peer && config.listenPeerUrls.some(isTlsUrl)) {
+    throw new Error(
+      "cannot listen on a secure peer URL: peer TLS key/cert (--peer-cert-file, --peer-key-file) must be provided",
+    );
+  }
+  return {
+    clientServer: client && new ServerTls(client, logger),
+    clientFiles: client,
+    peer: { files: peer, isVerified: !config.peerTls.autoTls, security: "as-urls-say" },
+  };
+}
+
+async function filesOf(
+  config: Config,
+  port: "client" | "peer",
+  tls: TlsConfig,
+  urls: readonly ServerUrl[],
+  logger: Logger,
+): Promise<TlsFiles | undefined> {
+  if (tls.certFile !== undefined) return tls;
+  if (!tls.autoTls) return undefined;
+  // What makes certificates takes 25 MB and a fifth of a second.
+  const { selfSigned } = await import("../../host/x509/self-signed.ts");
+  const made = await selfSigned({
+    folder: join(config.dataDir, "fixtures", port),
+    hosts: urls.flatMap((url) => ("host" in url ? [url.host] : [])),
+    validityYears: config.selfSignedCertValidityYears,
+    clock: nodeClock,
+    logger,
+  });
+  return { ...tls, ...made };
+}

@@ -1,0 +1,38 @@
+import type { HttpSources } from "../../gateway/http-handler.ts";
+import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
+import { nodeHttpSources } from "../node-services.ts";
+import type { Standing } from "./phase.ts";
+
+/**
+ * What a supervised member says over plain HTTP on the client port, in every phase. It is alive as long as it can answer:
+ * a restart would not bring a permit or a quorum sooner. It is ready when it serves.
+ */
+export function memberHttpSources(
+  standing: () => Standing,
+  metrics: ScrapableMetrics,
+  etcdVersion: string,
+): HttpSources {
+  const sources = (): HttpSources => {
+    const now = standing();
+    return now.kind === "running"
+      ? nodeHttpSources(now.node, metrics)
+      : waitingSources(now.message, metrics, etcdVersion);
+  };
+  return {
+    version: () => sources().version(),
+    health: (options) => sources().health(options),
+    check: (name, probe) => sources().check(name, probe),
+    metrics: () => metrics.text(),
+  };
+}
+
+function waitingSources(message: string, metrics: ScrapableMetrics, etcdVersion: string): HttpSources {
+  const unhealthy = { isHealthy: false, reason: message };
+  return {
+    version: () => ({ etcdserver: etcdVersion, etcdcluster: "not_decided", storage: "unknown" }),
+    health: async () => unhealthy,
+    // The one check of /livez: there is nothing to read yet, and nothing wrong with that.
+    check: async (name) => (name === "serializable_read" ? { isHealthy: true, reason: "" } : unhealthy),
+    metrics: () => metrics.text(),
+  };
+}

@@ -1,0 +1,64 @@
+import { hexId } from "../../base/ids.ts";
+import type { MemberIdentity } from "../../volume/bootstrap.ts";
+import type { Node } from "../../node/node.ts";
+import type { OwnerFile } from "../../volume/owner-file.ts";
+import { memberOf } from "../../volume/permitted-member.ts";
+import type { Pod, VolumeState } from "../../volume/volume.ts";
+
+/** How far a supervised member has come. */
+export type Standing =
+  /** Nothing of it runs; `message` says what it waits for. */
+  | {
+      readonly kind: "waiting";
+      readonly volume: VolumeState;
+      readonly message: string;
+      readonly member: MemberIdentity | undefined;
+      /** The EtcdCluster that the volume belongs to, if an Adopt permit would make it this one's. */
+      readonly formerClusterUid?: string | undefined;
+    }
+  /** On its way with a permit or with its own data, not yet serving; `message` says what it waits for. */
+  | { readonly kind: "starting"; readonly owner: OwnerFile; readonly message: string }
+  | { readonly kind: "running"; readonly member: MemberIdentity; readonly node: Node };
+
+/** What GET /kvorum/v1/identity answers; ids are lower-case hex. */
+export interface IdentityAnswer extends Pod {
+  readonly phase: "Waiting" | "Starting" | "Running";
+  readonly volume: VolumeState;
+  readonly memberId?: string;
+  readonly etcdClusterId?: string;
+  /** With a Foreign volume that could be adopted: the EtcdCluster that has left it. */
+  readonly formerClusterUid?: string;
+  readonly message?: string;
+  /** Clients that would be cut off if TLS were required. */
+  readonly plainConnections?: number;
+}
+
+/** Who this pod is, whose its volume is, and what it waits for. */
+export function identityAnswer({ podName, podUid, clusterUid }: Pod, standing: Standing): IdentityAnswer {
+  const pod = { podName, podUid, clusterUid };
+  switch (standing.kind) {
+    case "waiting":
+      return {
+        ...pod,
+        phase: "Waiting",
+        volume: standing.volume,
+        ...idsOf(standing.member),
+        ...(standing.formerClusterUid !== undefined && { formerClusterUid: standing.formerClusterUid }),
+        message: standing.message,
+      };
+    case "starting":
+      return {
+        ...pod,
+        phase: "Starting",
+        volume: standing.owner.state === "started" ? "Owned" : "Granted",
+        ...idsOf(memberOf(standing.owner)),
+        message: standing.message,
+      };
+    case "running":
+      return { ...pod, phase: "Running", volume: "Owned", ...idsOf(standing.member) };
+  }
+}
+
+function idsOf(member: MemberIdentity | undefined): Pick<IdentityAnswer, "memberId" | "etcdClusterId"> {
+  return member ? { memberId: hexId(member.selfId), etcdClusterId: hexId(member.clusterId) } : {};
+}

@@ -1,0 +1,60 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { PeerHandler } from "../../transport/peer-http.ts";
+import { after } from "../../timers/after.ts";
+
+/** The longest body that is read, and how long its sender may take to send it. */
+export const MAX_SMALL_BYTES = 64 * 1024;
+const BODY_TIMEOUT_MS = 10_000;
+/** Beyond this the connection is cut. */
+const MAX_READ_BYTES = 1024 * 1024;
+
+/** A request and its answer in plain values: whoever answers may be in another thread. */
+export interface SmallRequest {
+  readonly method: string;
+  readonly path: string;
+  /** Undefined if it was longer than `MAX_SMALL_BYTES`. */
+  readonly body: string | undefined;
+}
+
+export interface SmallResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+export type SmallAnswer = (request: SmallRequest) => Promise<SmallResponse>;
+
+/** Serves over HTTP what such a function answers. Bodies are read where they are wanted. */
+export function smallHandler(answer: SmallAnswer, wantsBody: (path: string) => boolean): PeerHandler {
+  return async (request, response) => {
+    const [path = ""] = (request.url ?? "").split("?");
+    const read = wantsBody(path) ? await readSmall(request) : { body: "" };
+    if (read) send(request, response, await answer({ method: request.method ?? "", path, ...read }));
+  };
+}
+
+function send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: SmallResponse): void {
+  // What is left of the body is not worth reading.
+  if (!request.complete) response.setHeader("Connection", "close");
+  response.writeHead(status, { ...headers, "Content-Length": Buffer.byteLength(body) }).end(body);
+}
+
+/** The body, if it is short and comes soon; undefined if nobody waits for an answer any more. */
+async function readSmall(request: IncomingMessage): Promise<Pick<SmallRequest, "body"> | undefined> {
+  const timer = after(BODY_TIMEOUT_MS, () => request.socket.destroy());
+  const chunks: Buffer[] = [];
+  let length = 0;
+  try {
+    for await (const chunk of request as AsyncIterable<Buffer>) {
+      length += chunk.length;
+      if (length <= MAX_SMALL_BYTES) chunks.push(chunk);
+      // A little too much is read to its end, for a sender that is cut off does not read why.
+      else if (length > MAX_READ_BYTES) request.socket.destroy();
+    }
+  } catch {
+    return undefined;
+  } finally {
+    timer.cancel();
+  }
+  return { body: length <= MAX_SMALL_BYTES ? Buffer.concat(chunks).toString("utf8") : undefined };
+}

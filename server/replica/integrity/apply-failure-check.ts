@@ -1,0 +1,114 @@
+import { DomainError } from "../../base/domain-error.ts";
+import { hexId, type Index, type NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { EntryOutcome, PeerCalls } from "../../ports/network.ts";
+import { pause } from "../../ports/pause.ts";
+import type { Replica } from "../../volume/replica.ts";
+import type { StoreFlusher } from "../store/store-flusher.ts";
+
+/** How long a peer may take to say what became of an entry, and how long it is left alone after that. */
+const ASK_TIMEOUT_MS = 1000;
+const RETRY_MS = 100;
+
+/** This member has made another state of the log than the others have: it must not go on. */
+export class DivergenceError extends Error {
+  override readonly name = "DivergenceError";
+}
+
+export interface EntryJuryOptions {
+  readonly selfId: NodeId;
+  readonly replica: Replica;
+  readonly flusher: StoreFlusher;
+  readonly calls: PeerCalls;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** This member is the odd one out: the process has to end. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/**
+ * Decides about an entry that a member cannot work out. If most voters cannot, either, it changes nothing anywhere and all
+ * go on; whoever is alone with its outcome ends, before it writes or serves anything that the others do not have.
+ */
+export class EntryJury {
+  readonly #options: EntryJuryOptions;
+  /** The entry at which this member stands still. */
+  #failing: Index | undefined;
+  readonly #doubted = new Set<Index>();
+  #isStopped = false;
+
+  constructor(options: EntryJuryOptions) {
+    this.#options = options;
+  }
+
+  /** What became of an entry here. A peer that asks has failed at it: if this member has not, one of them is wrong. */
+  answer(index: Index): EntryOutcome {
+    const { consistentIndex, failedEntries } = this.#options.replica.machine;
+    if (this.#failing === index || failedEntries.list.includes(index)) return "failed";
+    if (index > consistentIndex) return "pending";
+    if (!this.#doubted.has(index)) {
+      this.#doubted.add(index);
+      this.#doubt(index).catch(this.#options.onFailure);
+    }
+    return "applied";
+  }
+
+  /** Resolves when the entry is to be passed over, as the others do. Rejects with a DivergenceError, or a fault: stopped. */
+  async passOver(index: Index, cause: unknown): Promise<void> {
+    const { selfId, logger } = this.#options;
+    this.#failing = index;
+    logger.error("an entry of the log cannot be worked out: the other members are asked what became of it there", {
+      "local-member-id": hexId(selfId),
+      index,
+      error: cause instanceof Error ? (cause.stack ?? cause.message) : String(cause),
+    });
+    const verdict = await this.#verdict(index, "failed");
+    this.#failing = undefined;
+    if (verdict === "failed") return;
+    throw new DivergenceError(
+      `the other members have applied entry ${String(index)}, which this one cannot work out; nothing of it was written ` +
+        "here. Start the member again; if it ends here again, replace it",
+      { cause },
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #doubt(index: Index): Promise<void> {
+    if ((await this.#verdict(index, "applied")) === "applied") return;
+    const { replica, flusher } = this.#options;
+    replica.machine.failedEntries.diverged(index);
+    await flusher.flush();
+    throw new DivergenceError(
+      `most members could not work out entry ${String(index)}, and this one has applied it: its data is another; replace it`,
+    );
+  }
+
+  /** What became of the entry on most voters. A tie counts as applied: what can be done is right. */
+  async #verdict(index: Index, own: EntryOutcome): Promise<EntryOutcome> {
+    const { replica, clock } = this.#options;
+    for (;;) {
+      if (this.#isStopped) throw new DomainError("stopped");
+      const { voters } = replica.confState;
+      const outcomes = await Promise.all(voters.map((id) => this.#outcomeOn(id, index, own)));
+      const count = (wanted: EntryOutcome): number => outcomes.filter((outcome) => outcome === wanted).length;
+      if (2 * count("failed") > voters.length) return "failed";
+      if (2 * count("applied") >= voters.length && voters.length > 0) return "applied";
+      await pause(clock, RETRY_MS);
+    }
+  }
+
+  async #outcomeOn(id: NodeId, index: Index, own: EntryOutcome): Promise<EntryOutcome> {
+    const { selfId, replica, calls } = this.#options;
+    if (id === selfId) return own;
+    const urls = replica.machine.membership.member(id)?.peerUrls ?? [];
+    try {
+      return await calls.entryOutcome(urls, index, ASK_TIMEOUT_MS);
+    } catch {
+      return "pending";
+    }
+  }
+}

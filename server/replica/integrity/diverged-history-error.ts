@@ -1,0 +1,14 @@
+import { ExplainedError } from "../../base/explained-error.ts";
+
+/** This member began with other data than its cluster: it must not go on, and nobody but a person can say which are right. */
+export class OtherDataError extends ExplainedError {
+  override readonly name = "OtherDataError";
+
+  constructor() {
+    super(
+      "this member's data dir began with other data than the other members': with another snapshot, with one restored with " +
+        "other options, or with none. Restore the same snapshot with the same options on each member; if the others have taken " +
+        "writes since, remove this one and add it again with an empty data dir",
+    );
+  }
+}

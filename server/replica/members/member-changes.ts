@@ -1,0 +1,393 @@
+import { must } from "../../base/assert.ts";
+import { DomainError, type Fault } from "../../base/domain-error.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ConfOutcome } from "../../apply/outcome.ts";
+import { memberJson, promoteJson } from "../../cluster/member-json.ts";
+import type { Member } from "../../cluster/member.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Log, Standings } from "../../ports/log.ts";
+import {
+  ConfChangeTransition,
+  ConfChangeType,
+  type ConfChange,
+  type ConfChangeSingle,
+  type ConfChangeV2,
+} from "../../proto/raft-message.ts";
+import type { Leadership } from "../leadership.ts";
+import { memberId } from "../../volume/member-id.ts";
+import { pause } from "../../ports/pause.ts";
+import type { Asker } from "../proposals.ts";
+import type { Replica } from "../../volume/replica.ts";
+
+/** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
+const HEALTHY_AFTER_MS = 5000;
+/** After a standstill, how often it is looked whether the voters have been heard again, and how long they have for it. */
+const HEARING_LOOK_MS = 10;
+const MAX_HEARING_MS = 2000;
+/** A learner may vote when it has this share of the leader's log (etcd's readyPercentThreshold). */
+const READY_SHARE = 0.9;
+/** How often raft is asked again to take a change that it dropped. */
+const RETRY_MS = 100;
+
+export interface MemberChangesOptions {
+  readonly selfId: NodeId;
+  readonly replica: Replica;
+  readonly log: Pick<Log, "proposeConfChange" | "standings" | "takeBackProposals">;
+  readonly leadership: Leadership;
+  readonly clock: Clock;
+  readonly nextId: () => bigint;
+  readonly strictReconfigCheck: boolean;
+  readonly requestTimeoutMs: number;
+  /**
+   * Leadership goes to another voter before its holder is removed: no gap in writes, and a joint configuration that the
+   * holder is not part of does not depend on its log. Resolves also if it could not be moved.
+   */
+  readonly moveLeaderFrom: (id: NodeId) => Promise<void>;
+  /** Whether every member's /version says that it takes ConfChangeV2 (design decision 5); `mustAnswer`: just now. */
+  readonly canUseJoint: (mustAnswer?: boolean) => Promise<boolean>;
+}
+
+/** A change of members that somebody asks for. */
+interface Wish {
+  /** Several only in a joint change. */
+  readonly changes: readonly ConfChangeSingle[];
+  readonly context?: Uint8Array;
+  readonly asker: Asker;
+  /** Rejects if the present members must not change so. Others may have changed them since it was asked last. */
+  readonly check: () => Promise<void>;
+  /** Done once it is this wish's turn. */
+  readonly prepare?: () => Promise<void>;
+}
+
+interface Waiter {
+  readonly resolve: (outcome: ConfOutcome) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** Requests to change who is in the cluster: guarded, proposed, and answered when the change is in force. */
+export class MemberChanges {
+  readonly #options: MemberChangesOptions;
+  readonly #waiters = new Map<bigint, Waiter>();
+  /** Answered when the joint configuration that they entered has been left. */
+  readonly #untilLeft = new Set<bigint>();
+  #lastChange: Promise<void> = Promise.resolve();
+  readonly #selfRemoved = Promise.withResolvers<void>();
+
+  constructor(options: MemberChangesOptions) {
+    this.#options = options;
+  }
+
+  /** Adds a voter or a learner. */
+  async add(peerUrls: readonly string[], isLearner: boolean, asker: Asker, replaces?: NodeId): Promise<Member> {
+    const { replica, clock, strictReconfigCheck } = this.#options;
+    const id = memberId(peerUrls, "", Math.floor(clock.unixMs() / 1000));
+    const member: Member = { id, peerUrls: peerUrls.toSorted(), isLearner, name: "", clientUrls: [], replaces };
+    await this.#change({
+      asker,
+      changes: [{ type: isLearner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, nodeId: id }],
+      context: encoder.encode(memberJson(member)),
+      check: async () => {
+        if (!strictReconfigCheck) return;
+        const standings = await this.#hearVoters();
+        if (!isLearner) this.#checkStarted();
+        if (replaces === undefined) this.#checkHealthy(standings);
+        else this.#checkQuorum(standings);
+      },
+    });
+    return must(replica.machine.membership.member(id), "a member that was added is there");
+  }
+
+  async remove(id: NodeId, asker: Asker): Promise<void> {
+    const { replica, selfId, moveLeaderFrom, strictReconfigCheck } = this.#options;
+    const removal = this.#change({
+      asker,
+      changes: [{ type: ConfChangeType.RemoveNode, nodeId: id }],
+      check: async () => {
+        const member = replica.machine.membership.member(id);
+        if (strictReconfigCheck && member && !member.isLearner) this.#checkRemoval(member, await this.#hearVoters());
+      },
+      prepare: () => moveLeaderFrom(id),
+    });
+    await (id === selfId ? Promise.race([removal, this.#selfRemoved.promise]) : removal);
+  }
+
+  /**
+   * A peer says that this member is no part of the cluster any more. The others do not send it the end of its own removal,
+   * and whoever asked for that has an answer.
+   */
+  onSelfRemoved(): void {
+    this.#selfRemoved.resolve();
+  }
+
+  async update(id: NodeId, peerUrls: readonly string[], asker: Asker): Promise<void> {
+    const member = this.#options.replica.machine.membership.member(id);
+    const isLearner = member?.isLearner ?? false;
+    const updated: Member = {
+      id,
+      peerUrls: peerUrls.toSorted(),
+      isLearner,
+      name: "",
+      clientUrls: [],
+      replaces: undefined,
+    };
+    await this.#change({
+      asker,
+      changes: [{ type: ConfChangeType.UpdateNode, nodeId: id }],
+      context: encoder.encode(memberJson(updated)),
+      check: () => Promise.resolve(),
+    });
+  }
+
+  /** Gives a learner its vote; on the leader only, because only it knows how far the learner is. */
+  async promote(id: NodeId, asker: Asker): Promise<void> {
+    await this.#change({
+      asker,
+      changes: [{ type: ConfChangeType.AddNode, nodeId: id }],
+      context: encoder.encode(promoteJson(id)),
+      check: async () => {
+        await this.#checkPromotable(id);
+        if (this.#options.strictReconfigCheck) this.#checkStarted();
+      },
+    });
+  }
+
+  /** One joint change: the learner votes, the member that it replaces is gone. On the leader only. */
+  async swap(successor: NodeId, replaced: NodeId, asker: Asker): Promise<void> {
+    await this.#checkPromotable(successor);
+    if (!(await this.#options.canUseJoint())) throw new DomainError("not-capable");
+    if (replaced === this.#options.selfId && this.#voters().length > 1) {
+      // Only the leader knows how far the successor is: the next one is to be asked.
+      await this.#options.moveLeaderFrom(replaced);
+      throw new DomainError("leader-changed");
+    }
+    await this.#change({
+      asker,
+      changes: [
+        { type: ConfChangeType.AddNode, nodeId: successor },
+        { type: ConfChangeType.RemoveNode, nodeId: replaced },
+      ],
+      context: encoder.encode(promoteJson(successor)),
+      check: () => this.#checkPromotable(successor),
+    });
+  }
+
+  /** To be called for every configuration change that was applied, after raft knows of it. */
+  onApplied(outcome: ConfOutcome, change: ConfChange | ConfChangeV2, isJointNow: boolean): void {
+    const id = changeId(change);
+    if (id !== undefined && outcome.fault !== undefined) this.#reject(id, outcome.fault);
+    else if (id !== undefined && isJointNow && this.#areEnoughStarted(0)) this.#untilLeft.add(id);
+    else if (id !== undefined) this.#resolve(id, outcome);
+    if (isJointNow) return;
+    for (const left of this.#untilLeft) this.#resolve(left, outcome);
+    this.#untilLeft.clear();
+  }
+
+  #reject(id: bigint, fault: Fault): void {
+    this.#waiters.get(id)?.reject(new DomainError(fault));
+    this.#waiters.delete(id);
+  }
+
+  /** Whoever has waited too long is not there any more. */
+  #resolve(id: bigint, outcome: ConfOutcome): void {
+    this.#waiters.get(id)?.resolve(outcome);
+    this.#waiters.delete(id);
+  }
+
+  fail(): void {
+    for (const waiter of this.#waiters.values()) waiter.reject(new DomainError("stopped"));
+    this.#waiters.clear();
+  }
+
+  /**
+   * One at a time: raft turns a second change into nothing while one is under way. Who may not have it is told before it waits, and
+   * it is judged by the members that there are in its turn.
+   */
+  async #change(wish: Wish): Promise<void> {
+    await wish.check();
+    const result = this.#lastChange.then(async () => {
+      await wish.prepare?.();
+      while ((await this.#propose(wish)) === "overtaken");
+    });
+    this.#lastChange = result.catch(() => undefined);
+    await result;
+  }
+
+  /** Overtaken: another member's change came first, and this one had no effect. */
+  async #propose(wish: Wish): Promise<"done" | "overtaken"> {
+    const { clock, log, nextId, requestTimeoutMs } = this.#options;
+    const id = nextId();
+    const done = new Promise<ConfOutcome>((resolve, reject) => {
+      this.#waiters.set(id, { resolve, reject });
+    });
+    // It may be rejected before anybody waits for it.
+    done.catch(() => undefined);
+    const timer = clock.after(requestTimeoutMs, () => {
+      this.#reject(id, "timeout");
+      log.takeBackProposals();
+    });
+    try {
+      await this.#begin(id, wish, clock.monotonicMs() + requestTimeoutMs);
+      await done;
+      return "done";
+    } catch (error) {
+      if (error instanceof DomainError && error.fault === "members-changed") return "overtaken";
+      throw error;
+    } finally {
+      timer.cancel();
+      this.#waiters.delete(id);
+    }
+  }
+
+  /** Asks raft until it takes the change, or until nobody waits for it any more: then it is never begun. */
+  async #begin(id: bigint, wish: Wish, deadlineMs: number): Promise<void> {
+    const { log, clock } = this.#options;
+    for (;;) {
+      if (wish.asker.isCancelled) this.#reject(id, "canceled");
+      // The timer that says so may be late after a pause of the process.
+      if (clock.monotonicMs() >= deadlineMs) this.#reject(id, "timeout");
+      if (!this.#waiters.has(id)) return;
+      if (!this.#isJoint()) {
+        // To find out which form it has takes as long as a member that does not answer; what was judged before that is out of date.
+        const change = await this.#changeFor(id, wish);
+        await wish.check();
+        if ((await log.proposeConfChange(change)) === "accepted") return;
+      }
+      await pause(clock, RETRY_MS);
+    }
+  }
+
+  /**
+   * Learners come and go by a simple change; whatever touches voters goes through a joint phase if all members can. The exception is a
+   * new voter without which that phase might not be left, as the second of two or beside a silent member: it may be an etcd.
+   */
+  async #changeFor(id: bigint, { changes, context }: Wish): Promise<ConfChange | ConfChangeV2> {
+    const first = must(changes[0]);
+    const member = this.#options.replica.machine.membership.member(first.nodeId);
+    const isNewVoter = first.type === ConfChangeType.AddNode && !member;
+    const isSimple =
+      (isNewVoter && !this.#areEnoughStarted(1)) ||
+      first.type === ConfChangeType.AddLearnerNode ||
+      first.type === ConfChangeType.UpdateNode ||
+      (first.type === ConfChangeType.RemoveNode && member?.isLearner === true);
+    if (!isSimple && (await this.#options.canUseJoint(isNewVoter))) {
+      const among = this.#voters().map((voter) => voter.id);
+      return { changes, transition: ConfChangeTransition.JointImplicit, context: withChangeId(id, context, among) };
+    }
+    if (changes.length > 1) throw new DomainError("not-capable");
+    return { ...first, id, context };
+  }
+
+  /** Raft takes no change while a joint configuration is to be left. */
+  #isJoint(): boolean {
+    return this.#options.replica.confState.votersOutgoing.length > 0;
+  }
+
+  /**
+   * Whether the voters that have started are a quorum, with so many added. If not, a joint configuration cannot be left before others
+   * start: etcd answers then and waits for them, and so do we.
+   */
+  #areEnoughStarted(added: number): boolean {
+    const voters = this.#voters();
+    return voters.filter((member) => member.name !== "").length >= quorumOf(voters.length + added);
+  }
+
+  #voters(): readonly Member[] {
+    return this.#options.replica.machine.membership.members.filter((member) => !member.isLearner);
+  }
+
+  /** One voter more needs a quorum of started ones (etcd's IsReadyToAddVotingMember). */
+  #checkStarted(): void {
+    const voters = this.#voters();
+    const started = voters.filter((member) => member.name !== "").length;
+    // One member may grow to two, or nothing ever could.
+    if (started === 1 && voters.length === 1) return;
+    if (started < quorumOf(voters.length + 1)) throw new DomainError("not-enough-started");
+  }
+
+  /** A new member counts as down until it is connected; the others must be a quorum even so. */
+  #checkHealthy(standings: Standings): void {
+    const voters = this.#voters();
+    if (voters.length > 1 && this.#healthyVoters(standings) < quorumOf(voters.length + 1))
+      throw new DomainError("unhealthy");
+  }
+
+  /** A successor is wanted most when its predecessor is dead, and a learner needs no vote: a quorum as it is will do. */
+  #checkQuorum(standings: Standings): void {
+    const voters = this.#voters();
+    if (voters.length > 1 && this.#healthyVoters(standings) < quorumOf(voters.length))
+      throw new DomainError("unhealthy");
+  }
+
+  /** etcd's mayRemoveMember. */
+  #checkRemoval(member: Member, standings: Standings): void {
+    const { selfId } = this.#options;
+    const voters = this.#voters();
+    const others = voters.filter((voter) => voter.id !== member.id);
+    const started = others.filter((voter) => voter.name !== "");
+    if (started.length < quorumOf(others.length)) throw new DomainError("not-enough-started");
+    // One that is down is no part of the active quorum: it may always go.
+    if (member.id !== selfId && standings.members.get(member.id)?.activeSinceMs === undefined) return;
+    if (this.#healthyVoters(standings) - 1 < quorumOf(voters.length - 1)) throw new DomainError("unhealthy");
+  }
+
+  /** Since when a voter is connected says nothing right after a standstill: its end may wait in our sockets. */
+  async #hearVoters(): Promise<Standings> {
+    const { clock, log } = this.#options;
+    const untilMs = clock.monotonicMs() + MAX_HEARING_MS;
+    for (;;) {
+      const standings = await log.standings();
+      const isUnheard = ({ id }: Member): boolean => {
+        const standing = standings.members.get(id);
+        return standing?.activeSinceMs !== undefined && !standing.isHeard;
+      };
+      const isSettled = standings.isCurrent && !this.#voters().some(isUnheard);
+      if (isSettled || clock.monotonicMs() >= untilMs) return standings;
+      await pause(clock, HEARING_LOOK_MS);
+    }
+  }
+
+  #healthyVoters({ members }: Standings): number {
+    const { selfId, clock } = this.#options;
+    const isHealthy = (id: NodeId): boolean => {
+      const { activeSinceMs, isHeard = false } = members.get(id) ?? {};
+      return activeSinceMs !== undefined && isHeard && clock.monotonicMs() - activeSinceMs >= HEALTHY_AFTER_MS;
+    };
+    return this.#voters().filter(({ id }) => id === selfId || isHealthy(id)).length;
+  }
+
+  async #checkPromotable(id: NodeId): Promise<void> {
+    const { replica, log, leadership, selfId } = this.#options;
+    if (!leadership.isLeader) throw new DomainError("not-leader");
+    const member = replica.machine.membership.member(id);
+    if (!member) throw new DomainError("member-not-found");
+    if (!member.isLearner) throw new DomainError("member-not-learner");
+    const { members } = await log.standings();
+    const learnerMatch = members.get(id)?.match ?? 0;
+    const leaderMatch = members.get(selfId)?.match ?? 0;
+    if (learnerMatch < leaderMatch * READY_SHARE) throw new DomainError("learner-not-ready");
+  }
+}
+
+function quorumOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const CHANGE_ID = /"changeId":(\d+)/;
+
+/**
+ * A ConfChangeV2 has no id field as V1 has, so the proposer's id travels in the context; and the voters that the change was judged
+ * by, for another member may have changed them meanwhile.
+ */
+function withChangeId(id: bigint, context: Uint8Array | undefined, among: readonly NodeId[]): Uint8Array {
+  const text = context === undefined ? "{}" : decoder.decode(context);
+  const separator = text === "{}" ? "" : ",";
+  return encoder.encode(`${text.slice(0, -1)}${separator}"changeId":${String(id)},"among":[${among.join(",")}]}`);
+}
+
+function changeId(change: ConfChange | ConfChangeV2): bigint | undefined {
+  if ("id" in change) return change.id;
+  const match = change.context && CHANGE_ID.exec(decoder.decode(change.context));
+  return match ? BigInt(must(match[1])) : undefined;
+}

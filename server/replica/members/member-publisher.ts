@@ -1,0 +1,93 @@
+import { hexId, NO_NODE, type ClusterId, type NodeId } from "../../base/ids.ts";
+import type { Member } from "../../cluster/member.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Command } from "../command.ts";
+import type { Leadership } from "../leadership.ts";
+
+const LOOK_MS = 100;
+/** For how many looks with a leader a proposal is waited for before another one follows it; twice as many each time. */
+const FIRST_PATIENCE = 5;
+
+export interface MemberPublisherOptions {
+  readonly selfId: NodeId;
+  readonly clusterId: ClusterId;
+  readonly name: string;
+  readonly clientUrls: readonly string[];
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly leadership: Pick<Leadership, "leader">;
+  readonly propose: (command: Command) => Promise<unknown>;
+  /** What the replicated state says of this member; undefined: nothing yet. Its founders may have given it another name. */
+  readonly attributes: () => Pick<Member, "name" | "clientUrls"> | undefined;
+}
+
+/** Tells the cluster this member's name and client URLs, until it has been heard. */
+export class MemberPublisher {
+  readonly #options: MemberPublisherOptions;
+  readonly #published = Promise.withResolvers<undefined>();
+  /** A member that starts again is named by its own data: that says nothing of the cluster. */
+  readonly #wasKnown: boolean;
+  #underWay = 0;
+  #ledLooks = 0;
+  #patience = FIRST_PATIENCE;
+  #isApplied = false;
+  #isStopped = false;
+
+  constructor(options: MemberPublisherOptions) {
+    this.#options = options;
+    this.#wasKnown = this.#isKnown();
+    this.#look();
+  }
+
+  /** Resolves once the cluster knows. */
+  get published(): Promise<undefined> {
+    return this.#published.promise;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /**
+   * A proposal may be lost with its leader, or come back within the database that the leader sends. Nobody tells of either before it
+   * times out, and the member serves nobody meanwhile. It does no harm to be applied twice.
+   */
+  #look(): void {
+    if (this.#isStopped || this.#isApplied) return;
+    if (!this.#wasKnown && this.#isKnown()) return this.#onApplied();
+    const { clock, leadership } = this.#options;
+    const isOverdue = leadership.leader !== NO_NODE && ++this.#ledLooks > this.#patience;
+    if (isOverdue) this.#patience *= 2;
+    if (isOverdue || this.#underWay === 0) this.#publish();
+    clock.after(LOOK_MS, () => this.#look());
+  }
+
+  #isKnown(): boolean {
+    const { name, clientUrls, attributes } = this.#options;
+    const known = attributes();
+    return known?.name === name && known.clientUrls.length > 0 && known.clientUrls.join() === clientUrls.join();
+  }
+
+  #publish(): void {
+    const { selfId, name, clientUrls, propose } = this.#options;
+    const memberAttributes = { name, clientUrls: [...clientUrls] };
+    this.#underWay++;
+    this.#ledLooks = 0;
+    propose({ clusterMemberAttrSet: { memberID: selfId, memberAttributes } }).then(
+      () => this.#onApplied(),
+      () => this.#underWay--,
+    );
+  }
+
+  #onApplied(): void {
+    if (this.#isApplied) return;
+    this.#isApplied = true;
+    const { selfId, clusterId, logger } = this.#options;
+    this.#published.resolve(undefined);
+    logger.info("published local member to cluster through raft", {
+      "local-member-id": hexId(selfId),
+      "cluster-id": hexId(clusterId),
+    });
+  }
+}

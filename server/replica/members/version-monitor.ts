@@ -1,0 +1,185 @@
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Log } from "../../ports/log.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { storedText, type MinorVersion } from "../../base/minor-version.ts";
+import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
+import type { Leadership } from "../leadership.ts";
+import type { Command } from "../command.ts";
+import type { Replica } from "../../volume/replica.ts";
+
+/** How often the leader asks for everybody's version (etcd's monitorVersionInterval). */
+const MONITOR_MS = 4000;
+const ASK_TIMEOUT_MS = 1000;
+/** So much of the log is looked through at a time. */
+const PAGE_BYTES = 1024 * 1024;
+/** What a cluster starts with while some of its members cannot be asked. */
+const LOWEST_VERSION = "3.0.0";
+
+export interface VersionMonitorOptions {
+  readonly selfId: NodeId;
+  readonly replica: Replica;
+  readonly leadership: Leadership;
+  readonly log: Pick<Log, "read">;
+  readonly calls: PeerCalls;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly propose: (command: Command) => Promise<unknown>;
+}
+
+/** Asks the other members for their versions; the leader makes the lowest the cluster version (peer-protocol §5.8). */
+export class VersionMonitor {
+  readonly #options: VersionMonitorOptions;
+  readonly #timer: Timer;
+  #isAsking = false;
+  /** This member has come to office while it asked as a follower does. */
+  #isToDecide = false;
+  /** The last answer of each member, and when it came. */
+  readonly #kvorumMembers = new Map<NodeId, boolean>();
+
+  constructor(options: VersionMonitorOptions) {
+    this.#options = options;
+    this.#timer = options.clock.every(MONITOR_MS, () => {
+      this.check();
+    });
+    options.leadership.onChange(() => {
+      this.check();
+    });
+  }
+
+  readonly #failed = (error: unknown): void => {
+    this.#options.logger.warn("failed to decide the cluster version", { error: String(error) });
+  };
+
+  stop(): void {
+    this.#timer.cancel();
+    this.#isToDecide = false;
+  }
+
+  /** The cluster has confirmed that this member leads. */
+  onOffice(): void {
+    this.#isToDecide = this.#isAsking;
+    this.check();
+  }
+
+  /** Followers ask too: one of them may lead next and must know then what the others are, dead ones included. */
+  check(): void {
+    this.updateStorage().catch(this.#failed);
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    (this.#options.leadership.isInOffice ? this.#decide() : this.#ask()).catch(this.#failed).finally(() => {
+      this.#isAsking = false;
+      if (this.#isToDecide) this.onOffice();
+    });
+  }
+
+  /**
+   * Brings the version of this member's store after the cluster's, which may have changed, or the store from outside. Every
+   * member does it for itself; also to be called when the cluster's version has changed.
+   */
+  async updateStorage(): Promise<void> {
+    const { replica, logger } = this.#options;
+    const { clusterVersion: wanted } = replica.machine.membership;
+    const needed = replica.machine.storageVersion.goesBackTo(wanted) ? await this.#newestInLog() : undefined;
+    // Both may be others by now.
+    const { membership, storageVersion } = replica.machine;
+    const { clusterVersion, downgrade } = membership;
+    const step = storageVersion.follow(clusterVersion, () => needed);
+    if (step.kind === "same") return;
+    const versions = { "cluster-version": clusterVersion, "storage-version": step.from };
+    if (step.kind === "refused") {
+      logger.error("failed to update storage version", { ...versions, error: step.reason });
+      return;
+    }
+    logger.info("cluster version differs from storage version.", versions);
+    logger.info("updated storage version", { "new-storage-version": step.to });
+    if (!downgrade.isEnabled) return;
+    const { targetVersion } = downgrade;
+    logger.info("The server is ready to downgrade", {
+      "target-version": targetVersion,
+      "server-version": replica.machine.compatibility.version,
+    });
+  }
+
+  /** The newest release that the log needs from the last snapshot on. */
+  async #newestInLog(): Promise<MinorVersion | undefined> {
+    let newest: MinorVersion | undefined;
+    let last = 0;
+    for (;;) {
+      const entries = await this.#options.log.read(last, PAGE_BYTES);
+      if (entries.length === 0) return newest;
+      newest = newerOf(newest, newestVersionIn(entries));
+      last = entries.at(-1)?.index ?? last;
+    }
+  }
+
+  /** Whether every member takes ConfChangeV2: only Kvorum's do (design decision 5). A member that cannot be asked counts as last heard, unless all that have started `mustAnswer`. */
+  async allAreKvorum(mustAnswer = false): Promise<boolean> {
+    const { selfId, replica } = this.#options;
+    const others = this.#others();
+    const answers = await this.#ask(others);
+    if (mustAnswer && others.some(({ name }, at) => name !== "" && !answers[at])) return false;
+    return replica.machine.membership.members.every(
+      // One that has not started applies no entries yet; one that has and was never heard of may be etcd's.
+      (member) => member.id === selfId || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
+    );
+  }
+
+  async #decide(): Promise<void> {
+    const { replica, propose } = this.#options;
+    const versions = await this.#versions();
+    const [lowest] = versions;
+    const { clusterVersion: current, downgrade } = replica.machine.membership;
+    if (current === undefined) await propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
+    else if (downgrade.isEnabled) await this.#goBack(downgrade.targetVersion, current, versions.at(-1));
+    else if (lowest !== undefined && compareVersions(lowest, current) > 0) {
+      await propose({ clusterVersionSet: { ver: lowest } });
+    }
+  }
+
+  /** To the version that a downgrade wants; once every member has it, the job is done. */
+  async #goBack(target: string, current: string, highest: string | undefined): Promise<void> {
+    const { propose } = this.#options;
+    if (highest === undefined) return;
+    if (compareVersions(current, target) !== 0) await propose({ clusterVersionSet: { ver: target } });
+    else if (compareVersions(highest, target) === 0) await propose({ downgradeInfoSet: { enabled: false } });
+  }
+
+  /** Major and minor of each member, the oldest first; none if one did not answer. */
+  async #versions(): Promise<readonly string[]> {
+    const versions = [storedText(this.#options.replica.machine.compatibility.release)];
+    for (const answer of await this.#ask()) {
+      if (!answer) return [];
+      versions.push(`${answer.etcdserver.split(".").slice(0, 2).join(".")}.0`);
+    }
+    return versions.toSorted(compareVersions);
+  }
+
+  #others() {
+    const { selfId, replica } = this.#options;
+    return replica.machine.membership.members.filter(({ id }) => id !== selfId);
+  }
+
+  #ask(others = this.#others()): Promise<readonly (PeerVersion | undefined)[]> {
+    const { calls } = this.#options;
+    return Promise.all(
+      others.map(async (member) => {
+        try {
+          const version = await calls.version(member.peerUrls, ASK_TIMEOUT_MS);
+          this.#kvorumMembers.set(member.id, version.kvorum !== undefined);
+          return version;
+        } catch {
+          return undefined;
+        }
+      }),
+    );
+  }
+}
+
+/** Negative, zero or positive, by major and minor. */
+function compareVersions(a: string, b: string): number {
+  const [aMajor = 0, aMinor = 0] = a.split(".").map(Number);
+  const [bMajor = 0, bMinor = 0] = b.split(".").map(Number);
+  return aMajor - bMajor || aMinor - bMinor;
+}

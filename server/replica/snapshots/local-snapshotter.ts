@@ -1,0 +1,76 @@
+import type { Index } from "../../base/ids.ts";
+import type { AppliedIndex } from "../applied-index.ts";
+import type { Log } from "../../ports/log.ts";
+import type { ConfState, Entry } from "../../proto/raft-message.ts";
+
+/** A start reads the log since the last snapshot, and keeps it in memory. */
+const MAX_FRESH_BYTES = 32 * 1024 * 1024;
+
+export interface LocalSnapshotterOptions {
+  readonly applied: AppliedIndex;
+  /** Brings what is applied into the store; says how far that is. */
+  readonly flush: () => Promise<{ readonly index: Index; readonly confState: ConfState | undefined }>;
+  readonly log: () => Pick<Log, "shorten">;
+  /** Where the log begins. */
+  readonly snapshotIndex: Index;
+  /** Applied entries between two snapshots, and their bytes. */
+  readonly snapshotCount: number;
+  readonly logBytes: number;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** Sees to it that the log stays short: every so many entries it is told how far the store has come. */
+export class LocalSnapshotter {
+  readonly #options: LocalSnapshotterOptions;
+  #lastIndex: Index;
+  #isRunning = false;
+  #isForced = false;
+  #freshBytes = 0;
+
+  constructor(options: LocalSnapshotterOptions) {
+    this.#options = options;
+    this.#lastIndex = options.snapshotIndex;
+  }
+
+  /** These are about to be applied. */
+  onCommitted(entries: readonly Entry[]): void {
+    for (const { data } of entries) this.#freshBytes += data?.length ?? 0;
+    if (this.#freshBytes >= Math.min(this.#options.logBytes, MAX_FRESH_BYTES)) this.force();
+  }
+
+  /** To be called after applying. */
+  onApplied(): void {
+    const { applied, snapshotCount, onFailure } = this.#options;
+    const fresh = applied.value - this.#lastIndex;
+    if (this.#isRunning || fresh === 0 || (fresh < snapshotCount && !this.#isForced)) return;
+    this.#isRunning = true;
+    this.#isForced = false;
+    this.#freshBytes = 0;
+    this.#take().then(
+      () => {
+        this.#isRunning = false;
+      },
+      (error: unknown) => {
+        onFailure(error);
+      },
+    );
+  }
+
+  /** The next time is after this batch, however few entries there are. */
+  force(): void {
+    this.#isForced = true;
+  }
+
+  /** A snapshot of the leader's was installed: the log begins there. */
+  onInstalled(index: Index): void {
+    this.#lastIndex = index;
+  }
+
+  async #take(): Promise<void> {
+    const { flush, log } = this.#options;
+    const { index, confState } = await flush();
+    if (confState === undefined) return;
+    this.#lastIndex = Math.max(this.#lastIndex, index);
+    await log().shorten({ index, confState });
+  }
+}

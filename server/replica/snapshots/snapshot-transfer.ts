@@ -1,0 +1,118 @@
+import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import { must } from "../../base/assert.ts";
+import { DomainError } from "../../base/domain-error.ts";
+import type { AppliedIndex } from "../applied-index.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { DiskError } from "../../ports/disk-error.ts";
+import type { Log, LogClient, OfferedSnapshot } from "../../ports/log.ts";
+import { pause } from "../../ports/pause.ts";
+import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
+import type { Replica } from "../../volume/replica.ts";
+import type { ApplyQueue } from "../apply-queue.ts";
+import type { Compactor } from "../store/compactor.ts";
+import type { LocalSnapshotter } from "./local-snapshotter.ts";
+import type { NodeTallies } from "../node-tallies.ts";
+import type { SnapshotInstaller } from "./snapshot-installer.ts";
+import type { SnapshotSource } from "./snapshot-source.ts";
+import type { StoreFlusher } from "../store/store-flusher.ts";
+import type { Watchers } from "../store/watchers.ts";
+
+/** How long a leader waits for the answer that its database has no room: less than after what it gives up by itself. */
+const NO_ROOM_PAUSE_MS = 10_000;
+
+/** The parts of a member that a snapshot passes, or that have to stand still for one. */
+export interface SnapshotParts {
+  readonly applied: AppliedIndex;
+  readonly localSnapshotter: LocalSnapshotter;
+  readonly snapshots: SnapshotSource;
+  readonly installer: SnapshotInstaller;
+  readonly flusher: StoreFlusher;
+  readonly watchers: Watchers;
+  readonly compactor: Compactor;
+  readonly tallies: NodeTallies;
+}
+
+export interface SnapshotTransferOptions {
+  readonly state: SnapshotParts;
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly log: Pick<Log, "addMember" | "removeMember">;
+  readonly applyQueue: ApplyQueue;
+  /** The replicated state is another one. */
+  readonly onInstalled: () => void;
+  /** A disk that fails: the process has to end. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** The whole state on its way out to a follower, and the leader's state becoming ours. */
+export class SnapshotTransfer implements Pick<
+  LogClient,
+  "offerSnapshot" | "receiveSnapshot" | "keepSnapshot" | "dropSnapshot" | "installSnapshot"
+> {
+  readonly #options: SnapshotTransferOptions;
+
+  constructor(options: SnapshotTransferOptions) {
+    this.#options = options;
+  }
+
+  async offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined> {
+    try {
+      const taken = await this.#options.state.snapshots.take(isWanted);
+      const { index, term, confState } = taken.position;
+      return { ...taken, metadata: { index, term, confState: must(confState, "an applied log has a configuration") } };
+    } catch (error) {
+      if (error instanceof ScanCutError || isCanceled(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async receiveSnapshot(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>): Promise<string> {
+    const { state, replica, clock, onFailure } = this.#options;
+    await state.installer.discardOvertaken(replica.machine.consistentIndex);
+    return state.installer.receive(metadata, body).catch(async (error: unknown) => {
+      // Without room for it this member stays behind, and catches up once there is some. Its leader sends again when it hears.
+      if (error instanceof DiskError && error.isFull) await pause(clock, NO_ROOM_PAUSE_MS);
+      else if (error instanceof DiskError) onFailure(error);
+      throw error;
+    });
+  }
+
+  keepSnapshot(index: number, store: string): void {
+    this.#options.state.installer.take(index, store);
+  }
+
+  dropSnapshot(store: string): Promise<void> {
+    return this.#options.state.installer.discard(store);
+  }
+
+  /** Nothing is applied and nothing is flushed while the state is replaced. */
+  async installSnapshot(snapshot: Snapshot): Promise<void> {
+    const { state, replica, applyQueue, onInstalled } = this.#options;
+    const { flusher, installer, applied, localSnapshotter, watchers, compactor } = state;
+    const { consensus } = state.tallies;
+    consensus.snapshotsInstalling++;
+    await applyQueue.pauseWhenIdle();
+    await flusher.flush();
+    const previousRevision = replica.machine.mvcc.currentRevision;
+    await flusher.whileStopped(() => installer.install(snapshot, replica));
+    applied.advanceTo(snapshot.metadata.index);
+    localSnapshotter.onInstalled(snapshot.metadata.index);
+    this.#tellMembers();
+    watchers.onReplicaReplaced(previousRevision);
+    onInstalled();
+    compactor.start();
+    applyQueue.resume();
+    consensus.snapshotsInstalling--;
+  }
+
+  #tellMembers(): void {
+    const { replica, log } = this.#options;
+    const { membership } = replica.machine;
+    for (const member of membership.members) log.addMember(member);
+    for (const id of membership.removedIds) log.removeMember(id);
+  }
+}
+
+function isCanceled(error: unknown): boolean {
+  return error instanceof DomainError && error.fault === "canceled";
+}

@@ -1,0 +1,173 @@
+import type { StateMachine } from "../../apply/state-machine.ts";
+import type { Store, StoreOperation } from "../../backend/store.ts";
+import type { Revision } from "../../base/ids.ts";
+import { keyUnits } from "../../base/pace.ts";
+import type { Lessor } from "../../lease/lessor.ts";
+import { IndexPageWriter } from "../../mvcc/index-page.ts";
+import type { KeyIndex } from "../../mvcc/key-index.ts";
+import type { KeyRange } from "../../mvcc/key-range.ts";
+import type { Mvcc } from "../../mvcc/mvcc.ts";
+import type { TreeIndex } from "../../mvcc/tree-index.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { Replica } from "../../volume/replica.ts";
+import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../../volume/saved-index.ts";
+import type { StoreFlusher } from "./store-flusher.ts";
+import type { Turns } from "../turns.ts";
+
+/** Keys that are put on pages in one turn of the event loop. */
+const SLICE_KEYS = 1000;
+/** To look at a key that has not changed takes this part of the time. */
+const LOOK_SHARE = 1 / 32;
+/** This part of the records may be unsaved. A start takes five times as long for each of them as for one on a page. */
+const UNSAVED_SHARE = 1 / 32;
+/** Pages may hold so many times the records that there are. */
+const MAX_GROWTH = 1.5;
+/** Before a whole index that a compaction asks for, and after a failure: whoever compacts every second does not have one saved every second. */
+const REST_MS = 10_000;
+
+export interface IndexSaverOptions {
+  readonly replica: Replica;
+  readonly flusher: StoreFlusher;
+  readonly turns: Turns;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** With fewer records a start is quick without it; a quarter as many new ones are added to it, at least. */
+  readonly leastRecords: number;
+  readonly onFailure: (error: unknown) => void;
+}
+
+type Outcome = "saved" | "added" | "given up";
+
+/** Saves the index of keys in the store beside everything else, and adds to it as writes come, so that the next start is quick. */
+export class IndexSaver {
+  readonly #options: IndexSaverOptions;
+  #isRunning = false;
+  #isStopped = false;
+  #last: Outcome | undefined;
+  #lastMs = 0;
+
+  constructor(options: IndexSaverOptions) {
+    this.#options = options;
+  }
+
+  /** To be called after applying. */
+  onApplied(): void {
+    if (this.#isRunning || this.#isStopped) return;
+    const { replica, clock, leastRecords, onFailure } = this.#options;
+    const { unsavedRecords, records, isSavedIndexOvertaken } = replica.machine.mvcc;
+    if (records < leastRecords) return;
+    const rests = this.#last === "given up" || (isSavedIndexOvertaken && this.#last !== undefined);
+    if (rests && clock.monotonicMs() < this.#lastMs + REST_MS) return;
+    if (!isSavedIndexOvertaken && unsavedRecords < Math.max(leastRecords / 4, records * UNSAVED_SHARE)) return;
+    this.#isRunning = true;
+    this.#save().then(
+      (outcome) => {
+        this.#isRunning = false;
+        this.#last = outcome;
+        this.#lastMs = clock.monotonicMs();
+      },
+      (error: unknown) => {
+        if (!this.#isStopped) onFailure(error);
+      },
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Gives up where a compaction changes the index, where the disk is nearly full, and when there is another state. */
+  async #save(): Promise<Outcome> {
+    const { machine, store } = this.#options.replica;
+    const { compactRevision } = machine.mvcc;
+    const isInvalid = (): boolean =>
+      this.#isStopped || this.#options.replica.machine !== machine || machine.mvcc.compactRevision !== compactRevision;
+    if (machine.mvcc.compactionJobs.length > 0) return "given up";
+    try {
+      return await this.#write(machine, store, isInvalid);
+    } catch (error) {
+      // The store is closed when another one takes its place.
+      if (!isInvalid()) throw error;
+      return "given up";
+    }
+  }
+
+  async #write({ mvcc, lessor }: StateMachine, store: Store, isInvalid: () => boolean): Promise<Outcome> {
+    const { flusher, turns, clock, logger } = this.#options;
+    const startMs = clock.monotonicMs();
+    const { currentRevision: revision, compactRevision, unsavedRecords, records } = mvcc;
+    const before = await readSavedIndexHead(store);
+    const isAdded = before !== undefined && canBeAddedTo(before, { compactRevision, unsavedRecords, records });
+    const base = isAdded ? before : emptyHead(before, compactRevision);
+    let { pages } = base;
+    for (const page of pagesOf(mvcc.index, lessor, base.revision, revision)) {
+      if (page) {
+        if (!(await store.hasRoomFor(page.length))) return "given up";
+        await store.write([{ key: pageKey(base.place, pages++), value: page }], { sync: true });
+      } else await turns.next();
+      if (isInvalid()) return "given up";
+    }
+    // What the pages say of leases may be newer than the revision: the store has to be as far.
+    await flusher.flush();
+    if (isInvalid()) return "given up";
+    const head = { ...base, pages, revision, records: isAdded ? base.records + unsavedRecords : records };
+    await store.write([headRow(head)], { sync: true });
+    mvcc.onIndexSaved(revision, unsavedRecords);
+    if (isAdded) return "added";
+    await store.write([...stalePages(head, before)], { sync: true });
+    const took = `${(clock.monotonicMs() - startMs).toFixed(1)}ms`;
+    logger.info("saved the index of keys", { revision, pages, took });
+    return "saved";
+  }
+}
+
+/** Not after a compaction beyond it, which has dropped versions that no page has; nor if a start would read too many that are dropped. */
+function canBeAddedTo(
+  head: SavedIndexHead,
+  now: Pick<Mvcc, "compactRevision" | "unsavedRecords" | "records">,
+): boolean {
+  return now.compactRevision <= head.revision && head.records + now.unsavedRecords <= now.records * MAX_GROWTH;
+}
+
+/** Where a whole index begins: in the place that the one before does not take. */
+function emptyHead(before: SavedIndexHead | undefined, compactRevision: Revision): SavedIndexHead {
+  const place = before?.place === 0 ? 1 : 0;
+  return { place, pages: 0, otherPages: before?.pages ?? 0, records: 0, revision: 0, compactRevision };
+}
+
+/** Pages of all versions after one revision and up to another, with pauses (undefined) between. */
+function* pagesOf(
+  index: TreeIndex,
+  lessor: Lessor,
+  after: Revision,
+  revision: Revision,
+): Generator<Uint8Array | undefined, void> {
+  const writer = new IndexPageWriter();
+  let work = 0;
+  const visit = (history: KeyIndex): void => {
+    const versions = history.versionsBetween(after, revision);
+    if (versions.length === 0) return;
+    const { key } = history;
+    writer.add({ key, versions, lease: lessor.leaseOf(key) });
+    work += keyUnits(key.length);
+  };
+  let rest: KeyRange | undefined = { from: "", to: undefined, isSingle: false };
+  while (rest) {
+    // A flush could not bring the store as far as a write that is half done.
+    while (lessor.isChanging) yield undefined;
+    rest = index.scan(rest, SLICE_KEYS, visit);
+    work += SLICE_KEYS * LOOK_SHARE;
+    if (writer.isFull || (!rest && !writer.isEmpty)) yield writer.take();
+    else if (work >= SLICE_KEYS) yield undefined;
+    else continue;
+    work = 0;
+  }
+}
+
+/** Those of the index before, and what an earlier one has left behind in the place of this one. */
+function* stalePages({ place, pages }: SavedIndexHead, before: SavedIndexHead | undefined): Generator<StoreOperation> {
+  if (!before) return;
+  for (let page = 0; page < before.pages; page++) yield { key: pageKey(before.place, page), value: undefined };
+  for (let page = pages; page < before.otherPages; page++) yield { key: pageKey(place, page), value: undefined };
+}

@@ -1,0 +1,38 @@
+import { expect, test } from "vitest";
+import type { Access } from "../../../../server/api/access.ts";
+import { maintenanceService } from "../../../../server/api/admin/maintenance-service.ts";
+import type { Node } from "../../../../server/node/node.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+test("a client that takes nothing of a snapshot for 30 s is ended", async () => {
+  const clock = new ManualClock();
+  let isReleased = false;
+  const taken = {
+    sizeBytes: 4096,
+    async *read() {
+      yield new Uint8Array(4096);
+    },
+    release: async () => void (isReleased = true),
+  };
+  const node = { clock, machine: { storageVersion: {} }, takeSnapshot: async () => taken } as unknown as Node;
+  const access = { requireAdmin: async () => undefined } as unknown as Access;
+  const isStalled = Promise.withResolvers<void>();
+  const call = {
+    isCancelled: false,
+    taker: {},
+    send: () => false,
+    drained: () => {
+      isStalled.resolve();
+      return new Promise(() => {});
+    },
+  };
+  const sending = maintenanceService(node, access, undefined).snapshot(call as never);
+  sending.catch(() => {});
+  await isStalled.promise;
+  clock.advance(29_000);
+  await new Promise(setImmediate);
+  expect(isReleased).toBe(false);
+  clock.advance(1000);
+  await expect(sending).rejects.toMatchObject({ fault: "deadline-exceeded" });
+  expect(isReleased).toBe(true);
+});

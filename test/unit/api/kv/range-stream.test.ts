@@ -1,0 +1,118 @@
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { Access } from "../../../../server/api/access.ts";
+import { rangeStream } from "../../../../server/api/kv/range-stream.ts";
+import type { Fetching } from "../../../../server/mvcc/fetching.ts";
+import type { Node } from "../../../../server/node/node.ts";
+import {
+  RangeRequest_SortTarget as SortTarget,
+  RangeRequestSchema,
+  type RangeStreamResponse,
+} from "../../../../server/proto/gen/rpc_pb.js";
+import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
+import { Pins } from "../../../../server/replica/store/pins.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+
+const KEYS = Array.from({ length: 30 }, (_, at) => `k${String(at + 10)}`);
+
+/** Two keys fill a piece. By every other target than the key their order is the reverse within each piece. */
+function filledMachine(): TestMachine {
+  const m = new TestMachine();
+  for (const [at, key] of KEYS.toReversed().entries()) {
+    if (at % 2 === 1) m.put(key, "");
+    m.put(key, String(at + 10).repeat(200_000));
+  }
+  return m;
+}
+
+function nodeOf(m: TestMachine, clock: ManualClock, pins: Pins): Node {
+  const holdReads = () => ({
+    release: pins.pin(),
+    isInTheWay: () => pins.isAwaited,
+    run: async <T>(work: Fetching<T>) => m.run(work),
+  });
+  const parts = { machine: m.machine, clock, tallies: new NodeTallies(), holdReads, makeRoom: () => undefined };
+  return { ...parts, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
+}
+
+/** A stream of all keys to root, who takes a message only when it is told to. */
+function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, m = filledMachine()) {
+  const [clock, pins] = [new ManualClock(), new Pins()];
+  const node = nodeOf(m, clock, pins);
+  const keys: string[] = [];
+  let taken = Promise.withResolvers<void>();
+  const call = {
+    requests: [create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l"), serializable: true, ...init })],
+    isCancelled: false,
+    metadata: () => undefined,
+    peerCommonName: () => "root",
+    send: ({ rangeResponse }: RangeStreamResponse) => {
+      keys.push(...rangeResponse!.kvs.map(({ key }) => text(key)));
+      return false;
+    },
+    drained: () => (taken = Promise.withResolvers()).promise,
+  };
+  const access = new Access({ node, tokens: { kind: "none" }, trustsCertificates: true });
+  let end: string | undefined;
+  rangeStream(node, access, call as never).then(
+    () => (end = "ok"),
+    (error: Error) => (end = error.message),
+  );
+  /** Lets time pass, and tells how the stream has ended, if it has. */
+  const wait = async (ms: number): Promise<string | undefined> => {
+    await new Promise(setImmediate);
+    clock.advance(ms);
+    await new Promise(setImmediate);
+    return end;
+  };
+  const readAll = async (msPerMessage = 0): Promise<string | undefined> => {
+    while ((await wait(msPerMessage)) === undefined) taken.resolve();
+    return end;
+  };
+  return { pins, keys, wait, readAll };
+}
+
+test.each(["VERSION", "CREATE", "MOD", "VALUE"] as const)(
+  "with the sort target %s and no order all keys come, in their own order",
+  async (target) => {
+    const stream = openStream({ sortTarget: SortTarget[target] });
+    expect(await stream.readAll()).toBe("ok");
+    expect(stream.keys).toEqual(KEYS);
+  },
+);
+
+test("a reader that takes nothing for 30 s is ended, and its revision is held no more", async () => {
+  const stream = openStream();
+  expect([await stream.wait(29_000), stream.pins.count]).toEqual([undefined, 1]);
+  expect([await stream.wait(1000), stream.pins.count]).toEqual(["deadline-exceeded", 0]);
+});
+
+test("a slow reader may take longer than five minutes while no compaction waits", async () => {
+  const stream = openStream();
+  expect(await stream.readAll(29_000)).toBe("ok");
+  expect(stream.keys).toEqual(KEYS);
+});
+
+test("a slow reader keeps a compaction waiting for five minutes, and no longer", async () => {
+  const stream = openStream();
+  await stream.wait(0);
+  const compaction = stream.pins.earlierReleased();
+  expect(await stream.readAll(29_000)).toBe("compacted");
+  // The eleventh message is taken after 319 s.
+  expect(stream.keys).toEqual(KEYS.slice(0, 22));
+  await compaction;
+});
+
+test("when roles change during a stream all messages arrive, and its end says so, as in etcd", async () => {
+  const m = filledMachine();
+  m.apply({ authUserAdd: { name: "root", options: { noPassword: true } } });
+  m.apply({ authUserGrantRole: { user: "root", role: "root" } });
+  m.apply({ authEnable: {} });
+  const stream = openStream({}, m);
+  await stream.wait(0);
+  expect(stream.keys).toHaveLength(2);
+  m.apply({ header: { username: "root", authRevision: BigInt(m.machine.auth.revision) }, authRoleAdd: { name: "r" } });
+  expect(await stream.readAll()).toBe("auth-old-revision");
+  expect(stream.keys).toEqual(KEYS);
+});

@@ -1,0 +1,64 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { HeldRevisions } from "../../../../server/api/watch/held-revisions.ts";
+import type { CallMemory } from "../../../../server/base/call-memory.ts";
+import { rowKey } from "../../../../server/backend/revision.ts";
+import { atOnce } from "../../../../server/base/slices.ts";
+import { HistoryEvents } from "../../../../server/mvcc/history-events.ts";
+import { encodeTombstone } from "../../../../server/mvcc/record-codec.ts";
+import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
+import { bytes } from "../../../support/test-machine.ts";
+
+test("a revision counts once, for as long as any stream holds it, and each copy of it again", () => {
+  const revision = Array.from({ length: 1000 }, () => create(EventSchema));
+  const copy = [...revision];
+  const counted = [0, 0, 0];
+  const [first, second, third] = counted.map(
+    (_, at) => new HeldRevisions({ hold: (all: number) => void (counted[at] = all) } as CallMemory),
+  ) as [HeldRevisions, HeldRevisions, HeldRevisions];
+  for (const stream of [first, first, second]) stream.add(revision);
+  third.add(copy);
+  first.remove(revision);
+  expect(counted).toEqual([364_000, 0, 364_000]);
+  first.remove(revision);
+  expect(counted).toEqual([0, 364_000, 364_000]);
+  second.clear();
+  third.remove(revision);
+  expect(counted).toEqual([0, 0, 364_000]);
+});
+
+/** What a pass over one revision of so many keys gives to so many overlapping ranges. */
+function readByRanges(keys: number, ranges: number) {
+  const lists: (readonly Event[])[] = [];
+  let leftOut = 0;
+  const readers = Array.from({ length: ranges }, (_, at) => ({
+    key: bytes("a"),
+    rangeEnd: bytes(`z${at}`),
+    noPut: false,
+    noDelete: false,
+  }));
+  const history = new HistoryEvents(
+    readers,
+    (_, events) => lists.push(events),
+    () => leftOut++,
+  );
+  const record = encodeTombstone(bytes("key"));
+  atOnce(history.take(Array.from({ length: keys }, (_, sub) => [rowKey({ main: 2, sub, isTombstone: true }), record])));
+  history.finish();
+  return { lists, leftOut };
+}
+
+test("overlapping ranges that are read in one pass count their events once", () => {
+  const counted = readByRanges(2000, 3).lists.map((events) => {
+    let held = 0;
+    new HeldRevisions({ hold: (all: number) => void (held = all) } as CallMemory).add(events);
+    return held;
+  });
+  expect(counted).toEqual([2000 * 305, 0, 0]);
+});
+
+test("a pass leaves ranges for the next one where their lists would take too much", () => {
+  const { lists, leftOut } = readByRanges(5000, 512);
+  expect([lists.length, leftOut]).toEqual([256, 256]);
+  expect(lists.every(({ length }) => length === 5000)).toBe(true);
+});

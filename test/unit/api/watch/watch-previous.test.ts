@@ -1,0 +1,17 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { withPreviousValues } from "../../../../server/api/watch/watch-previous.ts";
+import type { Fetching } from "../../../../server/mvcc/fetching.ts";
+import type { Node } from "../../../../server/node/node.ts";
+import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
+import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+
+test("a previous value keeps no other record in memory: a client that does not read is counted for it alone", () => {
+  const tested = new TestMachine();
+  for (const value of ["before", "after"]) tested.put("key", value);
+  const events = tested.range({ key: bytes("key") }).kvs.map((kv) => create(EventSchema, { kv }));
+  const node = { machine: tested.machine, read: (work: Fetching<unknown>) => tested.run(work) } as unknown as Node;
+  const [event] = withPreviousValues(node, events, () => true) as readonly Event[];
+  expect(text(event?.prevKv?.value)).toBe("before");
+  expect(event?.prevKv?.value.buffer.byteLength).toBeLessThan(100);
+});

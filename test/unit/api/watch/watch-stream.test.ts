@@ -1,0 +1,288 @@
+import { create, fromBinary } from "@bufbuild/protobuf";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
+import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
+import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
+import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
+import type { Node } from "../../../../server/node/node.ts";
+import type { WatchSink } from "../../../../server/replica/store/watchers.ts";
+import { EventSchema } from "../../../../server/proto/gen/kv_pb.js";
+import {
+  WatchCreateRequestSchema,
+  WatchResponseSchema,
+  type WatchResponse,
+} from "../../../../server/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { bytes, text } from "../../../support/test-machine.ts";
+import { cpuMsOf } from "../../../support/cpu-time.ts";
+import { timeLimit } from "../../../support/time-limit.ts";
+
+const WATCHERS = 4000;
+const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
+
+/** What the key was before each event. */
+const BEFORE = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
+  createRevision: 1,
+  modRevision: 1,
+  version: 1,
+  lease: 0n,
+});
+
+/** A stream with watchers of one key, whose client reads only once it is let. */
+function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
+  const sinks: WatchSink[] = [];
+  const state = { isSynced: true, asked: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
+  const memory = {
+    keep: (more: number) => void (state.keptBytes += more),
+    hold: (all: number) => void (state.heldBytes = all),
+    hasRoom: () => true,
+    reserve: () => undefined,
+  };
+  const tallies = new NodeTallies();
+  const node = {
+    clock: new ManualClock(),
+    tallies,
+    machine: {
+      compatibility: COMPATIBILITIES["3.7"],
+      mvcc: { currentRevision: 2, revisionAt: () => ({ main: 1, sub: 0 }), record: () => BEFORE },
+    },
+    read: (work: Generator<unknown, unknown, undefined>) => {
+      for (;;) {
+        const step = work.next();
+        if (step.done) return step.value;
+      }
+    },
+    clusterId: 1n,
+    selfId: 1n,
+    raftStatus: { term: 1 },
+    watch(_target: unknown, _revision: number, sink: WatchSink) {
+      sinks.push(sink);
+      return {
+        get isSynced() {
+          state.asked++;
+          return state.isSynced;
+        },
+        remove: () => void state.removed++,
+      };
+    },
+  };
+  const sent: WatchResponse[] = [];
+  const reading = Promise.withResolvers<void>();
+  const call = {
+    taker: { memory },
+    onCancelled: () => undefined,
+    send: (response: WatchResponse) => sent.push(response) > watchers,
+    drained: () => reading.promise,
+  };
+  const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
+  const stream = new WatchStream(node as unknown as Node, call as never, limits);
+  for (let at = 0; at < watchers; at++)
+    stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
+  return {
+    clock: node.clock,
+    stream,
+    sinks,
+    sent,
+    state,
+    tallies: tallies.watches,
+    sending: tallies.watchSending,
+    read: reading.resolve,
+  };
+}
+
+test.each(["read", "cancelled", "closed"])("a large revision counts in full until it is %s", async (end) => {
+  const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
+  const events = Array.from({ length: 30_000 }, () => EVENT);
+  for (const sink of sinks) sink.deliver(events, 2, 2);
+  await new Promise(setImmediate);
+  expect(state.heldBytes).toBeGreaterThan(10_000_000);
+  if (end === "cancelled") for (const id of [0n, 1n]) stream.cancel(id);
+  else if (end === "closed") stream.close();
+  else read();
+  await expect.poll(() => state.heldBytes).toBe(0);
+});
+
+test("the id of a watcher that a compaction has ended counts until it is cancelled", () => {
+  const { stream, sinks, state } = watchedStream({ watchers: 1 });
+  sinks[0]?.onCompacted(2);
+  expect(state.keptBytes).toBeGreaterThan(0);
+  stream.cancel(0n);
+  expect(state.keptBytes).toBe(0);
+});
+
+test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
+  const { stream, sinks, sent, tallies, sending, read } = watchedStream();
+  await Promise.resolve();
+  for (let event = 0; event < 25; event++) for (const sink of sinks) sink.deliver([EVENT], 2, 2);
+  expect(tallies.pendingEvents).toBe(25 * WATCHERS);
+  const tookMs = cpuMsOf(() => {
+    for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
+  });
+  // To look through the whole queue for each of them takes ten seconds.
+  expect(tookMs).toBeLessThan(timeLimit(500));
+  expect(tallies.pendingEvents).toBe(25);
+  read();
+  await new Promise(setImmediate);
+  // The one that is left has its events, in one answer; of the others there is the word that they are cancelled.
+  const withEvents = sent.filter(({ events }) => events.length > 0);
+  expect(withEvents.map(({ watchId }) => watchId)).toContain(0n);
+  expect(new Set(withEvents.map(({ watchId }) => watchId)).size).toBe(1);
+  expect(withEvents.flatMap(({ events }) => events)).toHaveLength(25);
+  expect(sent.filter(({ canceled }) => canceled)).toHaveLength(WATCHERS - 1);
+  stream.close();
+  expect(tallies.pendingEvents).toBe(0);
+  const batches = sent.filter(({ events }) => events.length > 0).length;
+  const { eventsSeconds, perEventSeconds, controlSeconds } = sending;
+  expect([eventsSeconds.count, perEventSeconds.count, controlSeconds.count]).toEqual([
+    batches,
+    batches,
+    sent.length - batches,
+  ]);
+});
+
+/** The events of one revision, for some of five watchers; then the stream may send, or be asked for progress. */
+const delivery = fc.record({
+  to: fc.oneof(fc.constant([0, 1, 2, 3, 4]), fc.subarray([0, 1, 2, 3, 4])),
+  events: fc.constantFrom(1, 1, 2, 600),
+  after: fc.constantFrom("nothing", "nothing", "nothing", "turn", "progress"),
+});
+
+test("watchers that share what waits for them are each told their own events, in order", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
+      const { stream, sinks, sent, tallies, read } = watchedStream({ watchers: 5 });
+      const wanted = sinks.map((): string[] => []);
+      read();
+      for (const [at, { to, events: length, after }] of deliveries.entries()) {
+        const names = Array.from({ length }, (_, sub) => `${String(at)}.${String(sub)}`);
+        const events = names.map((name) => create(EventSchema, { kv: { key: bytes(name), modRevision: BigInt(at) } }));
+        for (const id of to) {
+          sinks[id]!.deliver(events, at, at);
+          wanted[id]!.push(...names);
+        }
+        if (after === "turn") await new Promise(setImmediate);
+        if (after === "progress") stream.requestProgress();
+      }
+      await new Promise(setImmediate);
+      const told = sinks.map((): string[] => []);
+      for (const response of sent.filter(({ events }) => events.length > 0)) {
+        const { header, watchId, events } = fromBinary(WatchResponseSchema, encodeWatchResponse(response));
+        expect(header?.revision).toBe(events.at(-1)?.kv?.modRevision);
+        expect(events.length).toBeLessThanOrEqual(1000);
+        told[Number(watchId)]!.push(...events.map(({ kv }) => text(kv!.key)));
+      }
+      expect(told).toEqual(wanted);
+      expect(tallies.pendingEvents).toBe(0);
+      stream.close();
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test("watchers of the same keys are sent one list of events, which is encoded once", async () => {
+  const { stream, sinks, sent, read } = watchedStream({ watchers: 5 });
+  for (const [revision, events] of [[EVENT], [EVENT]].entries())
+    for (const sink of sinks) sink.deliver(events, revision, revision);
+  read();
+  await new Promise(setImmediate);
+  const lists = sent.map(({ events }) => events).filter(({ length }) => length > 0);
+  expect([lists.length, new Set(lists).size]).toEqual([5, 1]);
+  stream.close();
+});
+
+test("a request for progress asks only those watchers that may be behind", async () => {
+  const { stream, sinks, sent, state, read } = watchedStream();
+  const progress = (): number => sent.filter(({ created, canceled }) => !created && !canceled).length;
+  for (let i = 0; i < 100; i++) stream.requestProgress();
+  expect(state.asked).toBeLessThan(WATCHERS + 200);
+  sinks[7]?.onBehind?.();
+  state.isSynced = false;
+  stream.requestProgress();
+  state.isSynced = true;
+  stream.requestProgress();
+  read();
+  await new Promise(setImmediate);
+  expect(progress()).toBe(101);
+  stream.close();
+});
+
+test("previous values that make a joined answer too large for its client go out in several, each of whole revisions", async () => {
+  const { stream, sinks, sent, read } = watchedStream({ watchers: 1, prevKv: true });
+  await Promise.resolve();
+  const revisions = Array.from({ length: 20 }, (_, at) => [at + 2, at + 2]).flat();
+  for (let at = 0; at < revisions.length; at += 2) {
+    const events = [0, 1].map(() =>
+      create(EventSchema, { kv: { key: bytes("key"), modRevision: BigInt(revisions[at] ?? 0) } }),
+    );
+    sinks[0]?.deliver(events, 2, 2);
+  }
+  read();
+  await new Promise(setImmediate);
+  const answers = sent.filter(({ events }) => events.length > 0);
+  const told = answers.map(({ events }) => events.map(({ kv }) => Number(kv?.modRevision)));
+  expect(told.flat()).toEqual(revisions);
+  expect(told.every((each) => each.length === 2)).toBe(true);
+  expect(answers.flatMap(({ events }) => events).every(({ prevKv }) => prevKv?.value.length === 1_000_000)).toBe(true);
+  stream.close();
+});
+
+test("what a client was told to have seen is sent before the word that its watcher is cancelled", async () => {
+  const { stream, sinks, sent, read } = watchedStream({ watchers: 2 });
+  await Promise.resolve();
+  sinks[0]?.deliver([EVENT], 2, 2);
+  stream.requestProgress();
+  sinks[1]?.deliver([EVENT], 2, 2);
+  stream.cancel(0n);
+  stream.cancel(1n);
+  read();
+  await new Promise(setImmediate);
+  const answers = sent.filter(({ created }) => !created);
+  expect(answers.map(({ watchId, events, canceled }) => [watchId, events.length, canceled])).toEqual([
+    [0n, 1, false],
+    [-1n, 0, false],
+    [0n, 0, true],
+    [1n, 0, true],
+  ]);
+  stream.close();
+});
+
+test.each([
+  { watchers: 100, everyMs: 1, least: 10, most: 15 },
+  { watchers: 100, everyMs: 5, least: 100, most: 105 },
+  { watchers: 100, everyMs: 200, least: 1000, most: 1000 },
+  { watchers: 10, everyMs: 1, least: 1000, most: 1000 },
+])("$watchers watchers get 1000 revisions, one each $everyMs ms, in at most $most responses each", async (one) => {
+  const { clock, sinks, sent, read } = watchedStream({ watchers: one.watchers });
+  read();
+  for (let revision = 2; revision < 1102; revision++) {
+    if (revision < 1002) for (const sink of sinks) sink.deliver([EVENT], revision, revision);
+    await new Promise(setImmediate);
+    clock.advance(one.everyMs);
+  }
+  await new Promise(setImmediate);
+  const counts = sent.filter(({ watchId, created }) => watchId === 0n && !created).map(({ events }) => events.length);
+  expect(counts.reduce((a, b) => a + b)).toBe(1000);
+  expect(counts.length).toBeGreaterThanOrEqual(one.least);
+  expect(counts.length).toBeLessThanOrEqual(one.most);
+});
+
+test("the watchers of a client that is gone are removed in many turns, and nothing is held for them meanwhile", async () => {
+  const { stream, sinks, state, tallies } = watchedStream();
+  stream.close();
+  expect(state.removed).toBeLessThan(WATCHERS / 4);
+  for (const sink of sinks) sink.deliver([EVENT], 2, 2);
+  expect(tallies.pendingEvents).toBe(0);
+  await expect.poll(() => state.removed).toBe(WATCHERS);
+});
+
+test("notices of progress do not pile up for a client that does not read", async () => {
+  const { clock, sent, read } = watchedStream({ progressNotify: true });
+  clock.advance(100 * 60_000);
+  read();
+  await new Promise(setImmediate);
+  await expect.poll(() => sent.length).toBeGreaterThan(WATCHERS);
+  for (let before = 0; before < sent.length; await new Promise(setImmediate)) before = sent.length;
+  expect(sent.length).toBeLessThan(30 * WATCHERS);
+});

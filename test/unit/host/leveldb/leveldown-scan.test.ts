@@ -1,0 +1,109 @@
+import * as fc from "fast-check";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { KEY_PREFIX } from "../../../../server/backend/buckets.ts";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../../server/backend/store.ts";
+import type { LeveldownScan } from "../../../../server/host/leveldb/leveldown-scan.ts";
+import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+const ALL: StoreRange = { from: new Uint8Array(), to: undefined };
+const UNSYNCED = { sync: false };
+
+async function rest(scan: StoreScan, byteLimit = 1_000_000): Promise<StoreRow[]> {
+  const rows: StoreRow[] = [];
+  for (let slice = await scan.next(byteLimit); slice.length > 0; slice = await scan.next(byteLimit))
+    rows.push(...slice);
+  return rows;
+}
+
+test("rows that are deleted and compacted while a scan is open do not come back", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  // With keys longer than a block, LevelDB often ends a file between two versions of one key.
+  const keys = Array.from({ length: 2000 }, (_, at) => Buffer.from(String(at).padStart(8, "0").padEnd(20_000, "k")));
+  const writeAll = async (value: Uint8Array | undefined): Promise<void> => {
+    for (let from = 0; from < keys.length; from += 50) {
+      const operations = keys.slice(from, from + 50).map((key) => ({ key, value }));
+      await store.write(operations, UNSYNCED);
+    }
+  };
+  await writeAll(Uint8Array.of(1));
+  const scan = store.scan(ALL);
+  await scan.next(1);
+  await writeAll(undefined);
+  await store.compact(ALL);
+  expect((await rest(scan)).length).toBe(keys.length - 1);
+  await scan.close();
+  await store.compact(ALL);
+  expect((await rest(store.scan(ALL))).length).toBe(0);
+  await store.close();
+});
+
+test("scans keep their views through any writes, also after a rewind", async () => {
+  const [store, model] = [await openLeveldownStore(join(tempFolder(), "db")), new MemoryStore()];
+  const bucket = fc.integer({ min: KEY_PREFIX - 1, max: KEY_PREFIX + 1 });
+  const key = fc.tuple(bucket, fc.nat(12)).map((bytes) => Uint8Array.from(bytes));
+  const value = fc.option(fc.uint8Array({ maxLength: 8 }), { nil: undefined, freq: 2 });
+  const batch = fc.array(fc.record({ key, value }), { maxLength: 6 });
+  const range = fc.oneof(fc.constant(ALL), fc.record({ from: key, to: fc.option(key, { nil: undefined }) }));
+  const steps = fc.array(fc.record({ batch, byteLimit: fc.integer({ min: 1, max: 20 }), isOverlapping: fc.boolean() }));
+  const write = async (operations: readonly StoreOperation[]): Promise<unknown> =>
+    Promise.all([store.write(operations, UNSYNCED), model.write(operations)]);
+  await fc.assert(
+    fc.asyncProperty(range, steps, async (bounds, history) => {
+      const expected = await rest(model.scan(bounds));
+      const scan = store.scan(bounds);
+      const rows: StoreRow[] = [];
+      for (const step of history) {
+        const writing = write(step.batch);
+        if (!step.isOverlapping) await writing;
+        rows.push(...(await scan.next(step.byteLimit)));
+        await writing;
+      }
+      expect([...rows, ...(await rest(scan, 5))]).toEqual(expected);
+      scan.rewind();
+      expect(await rest(scan)).toEqual(expected);
+      await scan.close();
+    }),
+    { numRuns: 100 },
+  );
+  await store.close();
+});
+
+test("a scan that is opened during a write sees all of it or none of it", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const operations = Array.from({ length: 10_000 }, (_, at) => ({ key: Buffer.from(String(at)), value: Buffer.of(1) }));
+  await store.write([{ key: Buffer.of(0), value: Buffer.of(1) }], UNSYNCED);
+  const writing = store.write(operations, UNSYNCED);
+  await new Promise(setImmediate);
+  const scan = store.scan(ALL);
+  const first = await scan.next(1);
+  await writing;
+  const count = first.length + (await rest(scan)).length;
+  scan.rewind();
+  expect([1, 10_001]).toContain(count);
+  expect(await rest(scan)).toHaveLength(count);
+  await store.close();
+});
+
+test("appended records cost an open scan no memory", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const scan = store.scan(ALL) as LeveldownScan;
+  for (let at = 0; at < 20; at++)
+    await store.write([{ key: Buffer.of(KEY_PREFIX, at), value: Buffer.of(1) }], UNSYNCED);
+  expect([scan.history.bytes, await rest(scan)]).toEqual([0, []]);
+  await store.close();
+});
+
+test("a scan is cut once it would have to keep more than 128 MiB", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const scan = store.scan(ALL) as LeveldownScan;
+  const value = new Uint8Array(1024 * 1024);
+  for (let at = 0; at < 128; at++) scan.history.keep(String(at), value);
+  await store.write([{ key: Buffer.from("a"), value }], UNSYNCED);
+  await expect(scan.next(1)).rejects.toThrow(ScanCutError);
+  expect(scan.history.bytes).toBe(0);
+  await store.close();
+});

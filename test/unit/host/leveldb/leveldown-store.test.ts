@@ -1,0 +1,287 @@
+import * as fc from "fast-check";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createRequire } from "node:module";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import type { Store, StoreRange, StoreRow } from "../../../../server/backend/store.ts";
+import { must } from "../../../../server/base/assert.ts";
+import { compareBytes } from "../../../../server/base/bytes.ts";
+import { settle } from "../../../../server/host/leveldb/leveldown-database.ts";
+import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+const text = (value: string): Uint8Array => new TextEncoder().encode(value);
+const all: StoreRange = { from: new Uint8Array(), to: undefined };
+const put = (key: string, value: string) => ({ key: text(key), value: text(value) });
+
+test("values come back in the order of the keys, undefined where there is none", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "1"), put("b", ""), put("c", "3"), { key: text("c"), value: undefined }], {
+    sync: false,
+  });
+  expect(await store.getMany([text("c"), text("b"), text("a")])).toEqual([undefined, text(""), text("1")]);
+  expect(await store.getMany([])).toEqual([]);
+  await store.close();
+});
+
+test("a batch of many rows is one batch, though others have their turn while it is handed over", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("gone", "1")], { sync: true });
+  const rows = Array.from({ length: 10_000 }, (_, at) => put(`k${String(at).padStart(5, "0")}`, String(at)));
+  let turns = 0;
+  const timer = setInterval(() => turns++, 0);
+  const writing = store.write([...rows, { key: text("gone"), value: undefined }], { sync: true });
+  await new Promise((resolve) => {
+    setImmediate(resolve);
+  });
+  expect(await store.getMany([text("k00000"), text("gone")])).toEqual([undefined, text("1")]);
+  await writing;
+  clearInterval(timer);
+  expect(turns).toBeGreaterThan(0);
+  expect(await store.getMany([text("k00000"), text("k09999"), text("gone")])).toEqual([
+    text("0"),
+    text("9999"),
+    undefined,
+  ]);
+  await store.close();
+});
+
+test("a scan sees the store as it was when it was opened", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "1"), put("b", "2")], { sync: true });
+  const scan = store.scan(all);
+  await store.write([put("a", "changed"), put("c", "new")], { sync: true });
+  expect(await drain(scan, 1)).toEqual([
+    [text("a"), text("1")],
+    [text("b"), text("2")],
+  ]);
+  await store.close();
+});
+
+test("a slice ends at its byte limit, and an empty slice ends the scan", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "xx"), put("b", "xx"), put("c", "xx")], { sync: true });
+  const scan = store.scan({ from: text("a"), to: text("c") });
+  expect(await scan.next(1)).toHaveLength(1);
+  expect(await scan.next(100)).toHaveLength(1);
+  expect(await scan.next(100)).toEqual([]);
+  await scan.close();
+  await store.close();
+});
+
+test("writes are applied in the order of their calls and survive closing", async () => {
+  const folder = join(tempFolder(), "db");
+  const store = await openLeveldownStore(folder);
+  const writes = Array.from({ length: 50 }, (_, i) => store.write([put("k", `${i}`)], { sync: i % 7 === 0 }));
+  await Promise.all(writes);
+  await store.close();
+  const again = await openLeveldownStore(folder);
+  expect(await again.getMany([text("k")])).toEqual([text("49")]);
+  expect(await again.sizeOnDisk()).toBeGreaterThan(0);
+  await again.compact(all);
+  expect(await again.getMany([text("k")])).toEqual([text("49")]);
+  await again.close();
+});
+
+test("a folder that is open is refused, with its name", async () => {
+  const folder = join(tempFolder(), "db");
+  const store = await openLeveldownStore(folder);
+  await expect(openLeveldownStore(folder)).rejects.toMatchObject({
+    name: "DiskError",
+    operation: "open",
+    path: folder,
+  });
+  await store.close();
+});
+
+test("many reads at a time all get their answers", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "1")], { sync: false });
+  const reads = Array.from({ length: 40 }, () => store.getMany([text("a")]));
+  for (const values of await Promise.all(reads)) expect(values).toEqual([text("1")]);
+  await store.close();
+});
+
+test("the store behaves as a sorted map", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const model = new Map<string, Uint8Array>();
+  const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 });
+  const operation = fc.record({ key, value: fc.option(fc.uint8Array({ maxLength: 50 }), { nil: undefined }) });
+  await fc.assert(
+    fc.asyncProperty(fc.array(operation), key, fc.option(key, { nil: undefined }), async (operations, from, to) => {
+      await store.write(operations, { sync: false });
+      for (const one of operations) {
+        const name = Buffer.from(one.key).toString("hex");
+        if (one.value) model.set(name, one.value);
+        else model.delete(name);
+      }
+      expect(await drain(store.scan({ from, to }), 20)).toEqual(modelRange(model, { from, to }));
+    }),
+    { numRuns: 50 },
+  );
+  await store.close();
+});
+
+function modelRange(model: ReadonlyMap<string, Uint8Array>, { from, to }: StoreRange): StoreRow[] {
+  return [...model]
+    .map(([name, value]): StoreRow => [new Uint8Array(Buffer.from(name, "hex")), value])
+    .filter(([key]) => compareBytes(key, from) >= 0 && (to === undefined || compareBytes(key, to) < 0))
+    .toSorted(([a], [b]) => compareBytes(a, b));
+}
+
+async function drain(scan: ReturnType<Store["scan"]>, byteLimit: number): Promise<StoreRow[]> {
+  const rows: StoreRow[] = [];
+  for (;;) {
+    const slice = await scan.next(byteLimit);
+    if (slice.length === 0) break;
+    rows.push(...slice);
+  }
+  await scan.close();
+  return rows;
+}
+
+test.each([
+  ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "make room"],
+  ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
+])("LevelDB's words for %s get the system's short name", async (words, code, said) => {
+  const failed = settle("write", "/d", (done) => {
+    done(new Error(words));
+  });
+  await expect(failed).rejects.toMatchObject({ code, path: "/d" });
+  await expect(failed).rejects.toThrow(said);
+});
+
+/** Forty batches of 4 kB: five blocks of LevelDB's log. */
+async function storeWithLog(): Promise<{ readonly folder: string; readonly log: string }> {
+  const folder = join(tempFolder(), "db");
+  const store = await openLeveldownStore(folder);
+  for (let at = 10; at < 50; at++) await store.write([put(`k${String(at)}`, "v".repeat(4000))], { sync: true });
+  await store.close();
+  const log = must(readdirSync(folder).find((name) => name.endsWith(".log")));
+  return { folder, log: join(folder, log) };
+}
+
+describe("a database that was damaged", () => {
+  test.each([
+    ["a byte is another one", (bytes: Buffer) => bytes.fill(0xff, 70_000, 70_001)],
+    ["a page is empty", (bytes: Buffer) => bytes.fill(0, 69_632, 73_728)],
+  ])("in the middle of its log is refused, as batches would be missing: %s", async (_, damage) => {
+    const { folder, log } = await storeWithLog();
+    writeFileSync(log, damage(readFileSync(log)));
+    await expect(openLeveldownStore(folder)).rejects.toThrow(/damaged at offset \d+: put back a whole copy/);
+  });
+
+  test.each(["MANIFEST", "CURRENT"])("a store whose %s is damaged is refused with what to do", async (name) => {
+    const { folder } = await storeWithLog();
+    const file = must(readdirSync(folder).find((each) => each.startsWith(name)));
+    if (name === "CURRENT") writeFileSync(join(folder, file), "");
+    else rmSync(join(folder, file));
+    await expect(openLeveldownStore(folder)).rejects.toThrow(/remove the member and add it again/);
+  });
+
+  test.each([
+    ["cut off", (bytes: Buffer) => bytes.subarray(0, 100_000)],
+    ["empty from a place on", (bytes: Buffer) => bytes.fill(0, 100_000)],
+  ])("at the end of its log holds all that came before: %s", async (_, damage) => {
+    const { folder, log } = await storeWithLog();
+    writeFileSync(log, damage(readFileSync(log)));
+    const store = await openLeveldownStore(folder);
+    const values = await store.getMany(Array.from({ length: 40 }, (__, at) => text(`k${String(at + 10)}`)));
+    const count = values.filter((value) => value !== undefined).length;
+    expect(count).toBeGreaterThan(20);
+    expect(values.slice(0, count)).not.toContain(undefined);
+    await store.close();
+  });
+});
+
+async function openWithRows(onUnreadable: (error: unknown) => void): Promise<Store> {
+  const folder = join(tempFolder(), "db");
+  const spare = { secure: () => Promise.resolve(true), release: () => Promise.resolve(), hold: () => {} };
+  const store = await openLeveldownStore(folder, { spare: spare as never, onUnreadable });
+  await store.write([put("a", "1"), put("b", "2")], { sync: true });
+  return store;
+}
+
+describe("a store that is opened again after a full disk", () => {
+  const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
+    prototype: { _write(options: unknown, done: (error: Error) => void): void };
+  };
+
+  afterEach(() => {
+    vi.restoreAllMocks();
+  });
+
+  /** The next write finds the disk full, the one after it does not. */
+  function fillDisk(): void {
+    vi.spyOn(prototype, "_write").mockImplementationOnce((_options, done) => {
+      process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));
+    });
+  }
+
+  test("keeps the view of a scan, and serves the reads that waited", async () => {
+    const unreadable = vi.fn();
+    const store = await openWithRows(unreadable);
+    const scan = store.scan(all);
+    await scan.next(1);
+    fillDisk();
+    const writing = store.write([put("b", "changed"), put("c", "3")], { sync: true });
+    const reads = Array.from({ length: 10 }, () => store.getMany([text("a")]));
+    await writing;
+    expect(await drain(scan, 1)).toEqual([[text("b"), text("2")]]);
+    expect(await Promise.all(reads)).toEqual(Array.from({ length: 10 }, () => [text("1")]));
+    expect(unreadable).not.toHaveBeenCalled();
+    await store.close();
+  });
+});
+
+test("a store that has lost the file CURRENT is refused: LevelDB would begin another one over it", async () => {
+  const folder = join(tempFolder(), "db");
+  const store = await openLeveldownStore(folder);
+  await store.write([put("a", "1")], { sync: true });
+  await store.close();
+  rmSync(join(folder, "CURRENT"));
+  await expect(openLeveldownStore(folder)).rejects.toThrow("its file CURRENT is missing: put back a whole copy");
+});
+
+test("a few large rows are handed over in several turns, too", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  const value = new Uint8Array(1_000_000);
+  let [turn, lastReadIn] = [0, 0];
+  const last = {
+    key: text("last"),
+    get value() {
+      lastReadIn = turn;
+      return value;
+    },
+  };
+  const rows = Array.from({ length: 10 }, (_, at) => ({ key: text(String(at)), value }));
+  setImmediate(() => turn++);
+  await store.write([...rows, last], { sync: true });
+  expect(lastReadIn).toBe(1);
+  await store.close();
+});
+
+test("a store that is closed refuses writes and compactions, also one that is under way", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "1")], { sync: true });
+  const compacting = store.compact(all).catch((error: unknown) => error);
+  await Promise.resolve();
+  await store.close();
+  expect(String(await compacting)).toContain("the store is closed");
+  await expect(store.write([put("b", "2")], { sync: true })).rejects.toThrow("the store is closed");
+  await expect(store.compact(all)).rejects.toThrow("the store is closed");
+});
+
+test("what a compaction could not free for a scan's sake is freed when that ends", async () => {
+  const store = await openLeveldownStore(join(tempFolder(), "db"));
+  await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
+  await store.compact(all);
+  await store.write([put("a", "")], { sync: true });
+  const scan = store.scan(all);
+  await scan.next(1);
+  await store.compact(all);
+  expect(await store.sizeOnDisk()).toBeGreaterThan(1_000_000);
+  await scan.close();
+  await expect.poll(() => store.sizeOnDisk()).toBeLessThan(100_000);
+  await store.close();
+});

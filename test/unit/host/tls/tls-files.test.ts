@@ -1,0 +1,153 @@
+import { once } from "node:events";
+import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "node:tls";
+import { expect, test } from "vitest";
+import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
+import { TlsFileError } from "../../../../server/host/tls/tls-material.ts";
+import { TestAuthority, type CertificateFiles } from "../../../support/certificates.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+import { askTls, listenTls } from "../../../support/tls-port.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+async function chain(): Promise<{ folder: string; authority: TestAuthority; server: CertificateFiles }> {
+  const folder = tempFolder();
+  const authority = await TestAuthority.make(folder, "good");
+  return { folder, authority, server: await authority.issue("server", ["127.0.0.1", "localhost"]) };
+}
+
+const client = (files: Partial<TlsFiles>): TlsConnect =>
+  clientTls({ certFile: undefined, keyFile: undefined, ...files }, silentLogger);
+
+test("a client that trusts the authority is served, one that does not is not", async () => {
+  const { folder, authority, server } = await chain();
+  const other = await TestAuthority.make(folder, "other");
+  const { port } = await listenTls(server);
+  expect(await askTls(port, client({ trustedCaFile: authority.caFile }))).toBe("server");
+  await expect(askTls(port, client({ trustedCaFile: other.caFile }))).rejects.toThrow("signed by unknown authority");
+  await expect(askTls(port, client({}))).rejects.toThrow("signed by unknown authority");
+});
+
+test("the host that is called must stand in the certificate", async () => {
+  const { authority, server } = await chain();
+  const elsewhere = await authority.issue("elsewhere", ["example.org"]);
+  const trusting = client({ trustedCaFile: authority.caFile });
+  await expect(askTls((await listenTls(elsewhere)).port, trusting)).rejects.toThrow("127.0.0.1");
+  expect(await askTls((await listenTls(elsewhere)).port, trusting, "example.org")).toBe("elsewhere");
+  expect(await askTls((await listenTls(server)).port, trusting, "localhost")).toBe("server");
+});
+
+test("a trusted CA asks for client certificates, and takes its own only", async () => {
+  const { folder, authority, server } = await chain();
+  const trustedCaFile = authority.caFile;
+  const { port } = await listenTls({ ...server, trustedCaFile });
+  const own = await authority.issue("client", []);
+  const foreign = await (await TestAuthority.make(folder, "foreign")).issue("stranger", []);
+  expect(await askTls(port, client({ ...own, trustedCaFile }))).toBe("server");
+  await expect(askTls(port, client({ trustedCaFile }))).rejects.toThrow();
+  await expect(askTls(port, client({ ...foreign, trustedCaFile }))).rejects.toThrow();
+});
+
+test("a separate client certificate is shown when this side connects", async () => {
+  const { authority, server } = await chain();
+  const trustedCaFile = authority.caFile;
+  const { port } = await listenTls({ ...server, trustedCaFile, clientCertAuth: true });
+  const own = await authority.issue("client", []);
+  const stranger = await (await TestAuthority.make(tempFolder(), "foreign")).issue("stranger", []);
+  const files = { ...stranger, clientCertFile: own.certFile, clientKeyFile: own.keyFile, trustedCaFile };
+  expect(await askTls(port, clientTls(files, silentLogger))).toBe("server");
+});
+
+test("there is no second handshake, in which a client could show another certificate than was judged", async () => {
+  const { port } = await listenTls((await chain()).server);
+  const socket = connect({ port, host: "127.0.0.1", maxVersion: "TLSv1.2", rejectUnauthorized: false }).resume();
+  await once(socket, "secureConnect");
+  await new Promise(setImmediate);
+  const outcome = await new Promise((resolve) => {
+    socket.on("error", resolve);
+    socket.renegotiate({}, resolve);
+  });
+  expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
+});
+
+test("versions below TLS 1.2 are refused", async () => {
+  const { server } = await chain();
+  const { port } = await listenTls(server);
+  const old = { minVersion: "TLSv1", maxVersion: "TLSv1.1", ciphers: "ALL:@SECLEVEL=0" } as const;
+  const speaksOld: TlsConnect = (options) => connect({ ...options, ...old, rejectUnauthorized: false });
+  await expect(askTls(port, speaksOld)).rejects.toThrow(/protocol version/);
+});
+
+test("new connections see a certificate that was replaced; a broken one leaves the last good one", async () => {
+  const { authority, server } = await chain();
+  const { port } = await listenTls(server);
+  const trusting = clientTls(
+    { certFile: undefined, keyFile: undefined, trustedCaFile: authority.caFile },
+    silentLogger,
+  );
+  expect(await askTls(port, trusting)).toBe("server");
+  await authority.issue("server", ["127.0.0.1"], "renewed");
+  expect(await askTls(port, trusting)).toBe("renewed");
+  appendFileSync(server.certFile, `\n${readFileSync(authority.caFile, "latin1").slice(0, 300)}`);
+  expect(await askTls(port, trusting)).toBe("renewed");
+  writeFileSync(server.certFile, "half a certif");
+  expect(await askTls(port, trusting)).toBe("renewed");
+  rmSync(server.certFile);
+  symlinkSync(server.certFile, server.certFile);
+  expect(await askTls(port, trusting)).toBe("renewed");
+  rmSync(server.certFile);
+  await authority.issue("server", ["127.0.0.1"], "again");
+  expect(await askTls(port, trusting)).toBe("again");
+});
+
+test("a certificate that was replaced is shown on every port, not only on the first that is called", async () => {
+  const { authority, server } = await chain();
+  const tls = new ServerTls(server, silentLogger);
+  const ports = [await listenTls(tls), await listenTls(tls)];
+  for (const name of ["renewed", "again"]) {
+    await authority.issue("server", ["127.0.0.1"], name);
+    for (const { port } of ports) expect(await askTls(port, client({ trustedCaFile: authority.caFile }))).toBe(name);
+  }
+});
+
+test("a client's new connections use an authority that was replaced", async () => {
+  const { folder, authority, server } = await chain();
+  const { port } = await listenTls(server);
+  const other = await TestAuthority.make(folder, "other");
+  const caFile = join(folder, "ca.pem");
+  copyFileSync(other.caFile, caFile);
+  const trusting = clientTls({ certFile: undefined, keyFile: undefined, trustedCaFile: caFile }, silentLogger);
+  await expect(askTls(port, trusting)).rejects.toThrow();
+  copyFileSync(authority.caFile, caFile);
+  expect(await askTls(port, trusting)).toBe("server");
+});
+
+test.each<
+  [string, (files: CertificateFiles & { readonly empty: string; readonly other: CertificateFiles }) => TlsFiles, RegExp]
+>([
+  [
+    "is missing",
+    ({ keyFile }) => ({ certFile: "/nowhere/cert.pem", keyFile }),
+    /cannot read the certificate file.*\/nowhere\/cert\.pem/,
+  ],
+  ["has no key beside it", ({ certFile }) => ({ certFile, keyFile: undefined }), /belong together/],
+  ["is no certificate", ({ empty, keyFile }) => ({ certFile: empty, keyFile }), /no PEM certificate.*empty\.pem/],
+  ["has a key that is none", ({ certFile, empty }) => ({ certFile, keyFile: empty }), /no PEM private key.*empty\.pem/],
+  [
+    "has another's key",
+    ({ certFile, other }) => ({ certFile, keyFile: other.keyFile }),
+    /does not belong to the certificate in .*server\.pem.*other-key\.pem/,
+  ],
+  [
+    "has an authority that is none",
+    ({ certFile, keyFile, empty }) => ({ certFile, keyFile, trustedCaFile: empty }),
+    /CA file holds no PEM certificate.*empty\.pem/,
+  ],
+])("a certificate that %s is refused with the name of the file", async (_name, pick, words) => {
+  const { folder, authority, server } = await chain();
+  const empty = join(folder, "empty.pem");
+  writeFileSync(empty, "nothing");
+  const files = pick({ ...server, empty, other: await authority.issue("other", []) });
+  expect(() => new ServerTls(files, silentLogger)).toThrow(TlsFileError);
+  expect(() => new ServerTls(files, silentLogger)).toThrow(words);
+});

@@ -1,0 +1,56 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+
+/** Two files that need each other. */
+function programFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-program-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const sums = Array.from({ length: 200 }, (_, i) => `n * ${String(i)}`).join(" + ");
+  const main = `exports.name = "main";\nexports.other = require("./other.js");\nexports.sum = (n) => ${sums};`;
+  writeFileSync(join(folder, "main.js"), main);
+  const other = `exports.of = require("./main.js").name + require("node:path").sep;\nexports.stack = new Error().stack;`;
+  writeFileSync(join(folder, "other.js"), other);
+  return folder;
+}
+
+/** In a process of its own: V8 remembers what it has compiled. */
+function printed(folder: string, script: string, flags: readonly string[] = []): string {
+  const start = `
+    const program = new (require("./server/host/v8/compiled-program.ts").CompiledProgram)(${JSON.stringify(folder)});
+    const main = program.require("./main.js");
+    const compiled = program.files.map(({ isCompiled }) => isCompiled).join();`;
+  return execFileSync(process.execPath, [...flags, "--print", start + script], { encoding: "utf8" }).trim();
+}
+
+test("files run once each, with their own lines in stack traces", () => {
+  const folder = programFolder();
+  expect(printed(folder, "main.other.of")).toBe("main/");
+  expect(printed(folder, "main.other.stack")).toContain(`${join(folder, "other.js")}:2:`);
+});
+
+test("the bytecode has the functions that have run, and the next start uses it", () => {
+  const folder = programFolder();
+  const savedBytes = (): number => statSync(join(folder, "main.js.compiled")).size;
+  expect(printed(folder, "program.save(); compiled")).toBe("false,false");
+  const before = savedBytes();
+  expect(printed(folder, "main.sum(1); program.save(); compiled")).toBe("true,true");
+  expect(savedBytes()).toBeGreaterThan(before + 1000);
+});
+
+test("under other flags the program runs without it", () => {
+  const folder = programFolder();
+  printed(folder, "program.save()");
+  expect(printed(folder, "compiled + main.sum(1)", ["--expose-gc"])).toBe("false,false19900");
+});
+
+test("a changed file runs as it is now, and damaged bytecode is passed over", () => {
+  const folder = programFolder();
+  printed(folder, "program.save()");
+  const [main, other] = [join(folder, "main.js"), join(folder, "other.js.compiled")];
+  writeFileSync(main, readFileSync(main, "utf8").replace('"main"', '"MAIN"'));
+  writeFileSync(other, readFileSync(other).fill(0, 100, 200));
+  expect(printed(folder, "compiled + main.other.of")).toBe("false,falseMAIN/");
+});

@@ -1,0 +1,31 @@
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { growingPercent } from "../../../../server/host/v8/tune-collector.ts";
+import { NODE_FLAGS } from "../../../../tools/launcher.ts";
+
+function printed(flags: readonly string[], program: string): string {
+  return execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }).trim();
+}
+
+test("what Node is started with leaves its compiled modules usable", () => {
+  const tag = 'console.log(require("node:v8").cachedDataVersionTag())';
+  expect(printed(NODE_FLAGS, tag)).toBe(printed([], tag));
+});
+
+test("young garbage can be collected afterwards, in threads too", () => {
+  const program = `
+    require("./server/host/v8/tune-collector.ts").tuneCollector();
+    const collect = 'gc({ type: "minor" }); console.log("collected")';
+    eval(collect);
+    new (require("node:worker_threads").Worker)(collect, { eval: true });`;
+  expect(printed(NODE_FLAGS, program)).toBe("collected\ncollected");
+});
+
+test.each([
+  { heap: 30, buffers: 10, between: 18 },
+  { heap: 30, buffers: 64, between: 18 },
+  { heap: 30, buffers: 544, between: 72 },
+  { heap: 1000, buffers: 544, between: 600 },
+])("a heap of $heap MiB with $buffers MiB of buffers is collected after $between MiB", ({ heap, buffers, between }) => {
+  expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
+});

@@ -1,0 +1,79 @@
+import { isIP } from "node:net";
+import { expect, test } from "vitest";
+import { hostRefusal, namesIn, type CertificateNames } from "../../../../server/host/x509/certificate-names.ts";
+import { constraintRefusal } from "../../../../server/host/x509/name-constraints.ts";
+
+const names = (given: Partial<CertificateNames>): CertificateNames => ({
+  hosts: [],
+  addresses: [],
+  emails: [],
+  uris: [],
+  ...given,
+});
+const loopback = Uint8Array.of(...Array<number>(15).fill(0), 1);
+
+test.each([
+  ["one.example.com", ["one.example.com"], true],
+  ["ONE.example.com.", ["one.Example.com"], true],
+  ["one.example.com", ["*.example.com"], true],
+  ["example.com", ["*.example.com"], false],
+  ["a.one.example.com", ["*.example.com"], false],
+  ["one.example.com", ["o*.example.com"], false],
+  ["one.example.com", ["one.*.com"], false],
+  ["localhost", ["*"], false],
+  ["127.0.0.1", ["127.0.0.1"], false],
+  ["fe80::1%eth0", ["one.example.com"], false],
+  ["one.example.com", [], false],
+])("%s is called, %j stand in the certificate", (host, hosts, isGood) => {
+  expect(hostRefusal(names({ hosts }), host) === undefined).toBe(isGood);
+});
+
+test.each([
+  ["10.0.0.1", Uint8Array.of(10, 0, 0, 1), true],
+  ["::ffff:10.0.0.1", Uint8Array.of(10, 0, 0, 1), true],
+  ["10.0.0.1", Uint8Array.of(10, 0, 0, 2), false],
+  ["::1", loopback, true],
+  ["0:0::1", loopback, true],
+  ["::2", loopback, false],
+])("the address %s is called, %j stands in the certificate", (host, address, isGood) => {
+  expect(isIP(host)).not.toBe(0);
+  expect(hostRefusal(names({ addresses: [address] }), host) === undefined).toBe(isGood);
+});
+
+test("an address of a length that there is not makes the certificate unreadable", () => {
+  expect(() => namesIn(Uint8Array.of(0x30, 5, 0x87, 3, 1, 2, 3))).toThrow("IP address of length 3");
+});
+
+const [inside, outside] = [undefined, expect.any(String)] as const;
+
+test.each<[string, Partial<CertificateNames>, Partial<CertificateNames>, unknown, unknown]>([
+  ["a host of the domain", { hosts: ["example.com"] }, { hosts: ["a.example.com", "example.com"] }, inside, outside],
+  ["only what is below the domain", { hosts: [".example.com"] }, { hosts: ["example.com"] }, outside, inside],
+  ["a name that ends alike", { hosts: ["example.com"] }, { hosts: ["badexample.com"] }, outside, inside],
+  ["a star over one host", { hosts: ["a.example.com"] }, { hosts: ["*.example.com"] }, outside, outside],
+  ["everything", { hosts: [""] }, { hosts: ["a.example.com"] }, inside, outside],
+  ["other kinds of names", { hosts: ["example.com"] }, { emails: ["a@b.c"], addresses: [loopback] }, inside, inside],
+  [
+    "a network",
+    { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
+    { addresses: [Uint8Array.of(10, 9, 8, 7)] },
+    inside,
+    outside,
+  ],
+  [
+    "another family",
+    { addresses: [Uint8Array.of(10, 0, 0, 0, 255, 0, 0, 0)] },
+    { addresses: [loopback] },
+    outside,
+    inside,
+  ],
+  ["a mailbox", { emails: ["a@example.com"] }, { emails: ["a@EXAMPLE.com"] }, inside, outside],
+  ["another mailbox", { emails: ["a@example.com"] }, { emails: ["b@example.com"] }, outside, inside],
+  ["all mailboxes of a domain", { emails: ["example.com"] }, { emails: ["b@example.com"] }, inside, outside],
+  ["a workload's identity", { uris: ["example.org"] }, { uris: ["spiffe://example.org/ns/a"] }, inside, outside],
+  ["an identity without a host", { uris: ["example.org"] }, { uris: ["urn:uuid:1"] }, outside, outside],
+])("%s: permitted or excluded", (_what, constraint, given, ifPermitted, ifExcluded) => {
+  const [some, none] = [names(constraint), names({})];
+  expect(constraintRefusal({ permitted: some, excluded: none, isComplete: true }, names(given))).toEqual(ifPermitted);
+  expect(constraintRefusal({ permitted: none, excluded: some, isComplete: true }, names(given))).toEqual(ifExcluded);
+});

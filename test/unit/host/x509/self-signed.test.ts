@@ -1,0 +1,65 @@
+import { X509Certificate } from "node:crypto";
+import { readFileSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { nodeClock } from "../../../../server/host/node-clock.ts";
+import { selfSigned } from "../../../../server/host/x509/self-signed.ts";
+import { peerCalls } from "../../../../server/transport/peer-calls.ts";
+import { PeerClient } from "../../../../server/transport/peer-client.ts";
+import { clientTls } from "../../../../server/host/tls/tls-files.ts";
+import { serverOptions } from "../../../support/tls-port.ts";
+import { connectedPair, heartbeat, silentLogger } from "../../../support/peer-member.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+function make(folder: string, validityYears = 1) {
+  return selfSigned({
+    folder,
+    hosts: ["127.0.0.1", "localhost", "::1", ""],
+    validityYears,
+    clock: nodeClock,
+    logger: silentLogger,
+  });
+}
+
+test("a certificate is made for the hosts, for the years asked for, with a key that only the owner reads", async () => {
+  const folder = join(tempFolder(), "fixtures/client");
+  const { certFile, keyFile } = await make(folder, 3);
+  expect([certFile, keyFile]).toEqual([join(folder, "cert.pem"), join(folder, "key.pem")]);
+  expect(statSync(keyFile).mode & 0o777).toBe(0o600);
+  const certificate = new X509Certificate(readFileSync(certFile));
+  for (const host of ["127.0.0.1", "::1"]) expect(certificate.checkIP(host)).toBe(host);
+  expect(certificate.checkHost("localhost")).toBe("localhost");
+  expect(certificate.subject).toBe("O=etcd");
+  const years = (Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)) / (365 * 86_400_000);
+  expect(years).toBeCloseTo(3, 3);
+});
+
+test("a certificate that is there is used again; a key alone is not", async () => {
+  const folder = tempFolder();
+  const { certFile } = await make(folder);
+  const first = readFileSync(certFile, "utf8");
+  await make(folder);
+  expect(readFileSync(certFile, "utf8")).toBe(first);
+  rmSync(certFile);
+  await make(folder);
+  expect(readFileSync(certFile, "utf8")).not.toBe(first);
+});
+
+test("a validity of no years is refused", async () => {
+  await expect(make(tempFolder(), 0)).rejects.toThrow("greater than 0");
+});
+
+test("members with certificates of their own making talk to each other unverified", async () => {
+  const files = await make(tempFolder());
+  const server = serverOptions(files);
+  const client = clientTls(files, silentLogger, { isVerified: false });
+  const dialTimeoutMs = 30_000;
+  const [one, two] = await connectedPair({ tls: { server, client } });
+  one.network.send([heartbeat(4)]);
+  await expect.poll(() => two.handlers.received).toMatchObject([{ commit: 4 }]);
+  const calls = peerCalls({
+    client: new PeerClient({ tls: client, clock: nodeClock, dialTimeoutMs }),
+    clock: nodeClock,
+  });
+  expect(await calls.version([two.url], dialTimeoutMs)).toMatchObject({ etcdserver: "3.6.16" });
+});

@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { backupSource } from "../../../../../operator/plan/backup/backup-source.ts";
+import type { MemberStatus } from "../../../../../operator/types/etcd-cluster-status.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
+
+const survivor: MemberStatus = { name: "x-2", phase: "Running", healthy: false };
+const lost: MemberStatus = { name: "x-1", phase: "Waiting", healthy: false, message: "x-1 waits with an empty volume" };
+
+/** Without a quorum. */
+const cluster = {
+  ...etcdCluster({ replicas: 3, storage: { size: "1Gi" } }),
+  status: {
+    clusterID: "c0de",
+    members: [lost, survivor],
+    conditions: [
+      { type: "QuorumHealthy", status: "False", reason: "QuorumLost", message: "1 of 3", lastTransitionTime: "" },
+    ],
+  },
+} as unknown as EtcdCluster;
+
+test("without a quorum there is no backup of just anybody", () => {
+  expect(backupSource("x", cluster)).toMatchObject({ kind: "Unavailable", reason: "QuorumLost" });
+});
+
+test("a member that is asked for by name gives what it has", () => {
+  expect(backupSource("x", cluster, "x-2")).toMatchObject({
+    kind: "Ready",
+    member: "x-2",
+    endpoints: ["http://x-2.x-peers.ns.svc:2379"],
+    isAlone: true,
+  });
+});
+
+test("one that cannot give anything says why", () => {
+  const waits = "x-1 cannot give a snapshot yet: x-1 waits with an empty volume";
+  expect(backupSource("x", cluster, "x-1")).toMatchObject({ reason: "NoHealthyMember", message: waits });
+  const unknown = "EtcdCluster x has no pod y-0: it has x-1, x-2";
+  expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknown });
+});

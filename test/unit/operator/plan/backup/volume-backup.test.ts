@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import { backupStep, type BackupObservation } from "../../../../../operator/plan/backup/backup-step.ts";
+import type { JobOutcome } from "../../../../../operator/plan/backup/job-outcome.ts";
+import { volumeSource, type MemberVolume } from "../../../../../operator/plan/backup/volume-source.ts";
+import type { EtcdBackup } from "../../../../../operator/types/etcd-backup.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+
+const cluster = { ...etcdCluster(), status: { clusterID: "c0de" } };
+const backup = {
+  metadata: { name: "b", namespace: "ns" },
+  spec: { clusterRef: { name: "x" }, storeRef: { name: "s" }, member: "x-1", fromVolume: true },
+  status: { phase: "Running" },
+} as EtcdBackup;
+const failed = (reason: string): JobOutcome => ({ kind: "Failed", reason, message: "", endedMs: 0, isOver: false });
+
+function step(upload: JobOutcome, volume: Partial<MemberVolume> = {}, more: Partial<BackupObservation> = {}) {
+  const source = volumeSource(cluster, { member: "x-1", claim: "data-x-1", hasPod: false, ...volume });
+  return backupStep({ nowMs: 0, backup, source, hasStore: true, upload, ...more });
+}
+
+test.each([
+  ["its member gets a pod", step({ kind: "Running" }, { hasPod: true }), "VolumeInUse"],
+  ["its claim is deleted", step({ kind: "Running" }, { claim: undefined }), "VolumeUnreachable"],
+  ["no node has it", step(failed("Unschedulable")), "VolumeUnreachable"],
+  ["it cannot be mounted", step(failed("JobNotStarted")), "VolumeUnreachable"],
+  ["the store's claim may be at fault", step(failed("Unschedulable"), {}, { isStoreOnVolume: true }), "Unschedulable"],
+  ["the image is missing", step(failed("ImagePullBackOff")), "ImagePullBackOff"],
+])("the backup of a volume fails, and blames the volume only if it can: %s", (_, found, reason) => {
+  expect(found).toMatchObject({ kind: "Fail", reason });
+});
+
+test("its Job goes as soon as it has ended, since the pod holds the claim", () => {
+  const verified = { ...backup, status: { phase: "Verified", completedAt: new Date(0).toISOString() } } as const;
+  expect(step({ kind: "Succeeded", result: undefined }, {}, { backup: verified })).toEqual({ kind: "DeleteJob" });
+});

@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { readyPodsToKeep } from "../../../../../operator/plan/cluster/disruption.ts";
+import { learnerAt, observed, pod, running, unreachable, voter } from "../observed.ts";
+
+const ordinals = (size: number): readonly number[] => Array.from({ length: size }, (_, ordinal) => ordinal);
+const pods = (size: number) => ordinals(size).map((ordinal) => pod(ordinal));
+const voters = (size: number) => ordinals(size).map((ordinal) => voter(ordinal));
+const learning = (ordinal: number, healthy = true) =>
+  pod(ordinal, { ready: false, process: running(ordinal, { isLearner: true, healthy }) });
+
+test.each([
+  [1, 0],
+  [2, 1],
+  [3, 2],
+  [4, 3],
+  [5, 3],
+  [6, 4],
+  [7, 4],
+])("of %i members %i have to stay", (size, kept) => {
+  const { pods: all, members = [] } = observed(size);
+  expect(readyPodsToKeep(all, members, size)).toBe(kept);
+});
+
+test("a learner that is about to vote counts already, one that has yet to come up does not", () => {
+  const members = [...voters(3), learnerAt(3)];
+  expect(readyPodsToKeep([...pods(3), learning(3)], members, 4)).toBe(3);
+  expect(readyPodsToKeep([...pods(3), learning(3, false)], members, 4)).toBe(2);
+  expect(readyPodsToKeep([...pods(3), unreachable(3, { ready: false })], members, 4)).toBe(2);
+});
+
+test("a successor takes over a vote that counts already", () => {
+  const members = [...voters(3), learnerAt(2, "m9")];
+  const successor = pod(2, { ready: false, process: running(2, { memberId: "m9", isLearner: true }) });
+  expect(readyPodsToKeep([...pods(2), successor], members, 4)).toBe(2);
+});
+
+test("a pod that is still ready after its member was removed helps nobody", () => {
+  expect(readyPodsToKeep(pods(4), voters(3), 3)).toBe(3);
+});
+
+test.each([
+  [7, 5],
+  [6, 4],
+  [5, 4],
+  [4, 3],
+  [3, 2],
+  [2, 1],
+])("of %i members the last of which is to leave %i have to stay", (size, kept) => {
+  expect(readyPodsToKeep(pods(size), voters(size), size - 1)).toBe(kept);
+});

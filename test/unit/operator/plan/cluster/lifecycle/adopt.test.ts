@@ -1,0 +1,152 @@
+import { expect, test } from "vitest";
+import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { Story } from "../../../../../simulation/operator/story.ts";
+import { leftWorld, slotAt } from "../../../../../simulation/operator/world.ts";
+import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
+
+const left = (ordinal: number): Claim => claim(ordinal, { isOurs: false, formerUid: "former" });
+
+/** A pod on a volume of that cluster, which an EtcdCluster of that UID has left. */
+function onLeft(ordinal: number, clusterId = "c1", clusterUid = "former"): Pod {
+  const former = { clusterUid, clusterId };
+  return pod(ordinal, { process: { kind: "Waiting", volume: "Foreign", memberId: `m${ordinal}`, former } });
+}
+
+/** An EtcdCluster without an id, beside the claims of another one. */
+function fresh(different: Parameters<typeof observed>[1] = {}): Observation {
+  return observed(3, {
+    latched: {},
+    statefulSet: { replicas: 3, templateObserved: true },
+    members: undefined,
+    ...different,
+    cluster: { adopt: "former", ...different.cluster },
+  });
+}
+
+test("the members that were left go on, all of them before the id is known, and nobody is founded", () => {
+  expect(new Story(leftWorld(3)).untilSettled()).toEqual([
+    "ScaleStatefulSet 3",
+    "GrantAdopt x-0",
+    "TakeClaim 0",
+    "GrantAdopt x-1",
+    "TakeClaim 1",
+    "GrantAdopt x-2",
+    "TakeClaim 2",
+    "LatchCluster",
+    "None AsWanted",
+  ]);
+});
+
+test("one that lost its disk meanwhile is replaced by the others", () => {
+  const story = new Story(leftWorld(3)).change((world) => {
+    slotAt(world, 0).claim = undefined;
+  });
+  expect(story.untilSettled()).toEqual([
+    "ScaleStatefulSet 3",
+    "GrantAdopt x-1",
+    "TakeClaim 1",
+    "GrantAdopt x-2",
+    "TakeClaim 2",
+    "LatchCluster",
+    "StartReplace 0",
+    "GrantJoin x-0",
+    "FinishReplace 0",
+    "None AsWanted",
+  ]);
+});
+
+test("without the wish nothing is founded beside them, and the status says how to wish it", () => {
+  const { adopt: _, ...cluster } = fresh().cluster;
+  const { step, reason, message } = plan({ ...fresh({ pods: [], claims: [left(0), left(2)] }), cluster });
+  expect([step.kind, reason]).toEqual(["Wait", "ForeignVolume"]);
+  expect(message).toBe(
+    "data-x-0, data-x-2: left by an earlier EtcdCluster x, and not touched. To go on with the data, set " +
+      "spec.bootstrap.adopt to former; to begin anew, delete the claims",
+  );
+});
+
+test("a wish for what is not there is said to be one", () => {
+  const { reason, message } = plan(fresh({ pods: [], claims: [] }));
+  expect([reason, message]).toEqual(["AdoptionBlocked", expect.stringContaining("no claim of the EtcdCluster former")]);
+});
+
+test("data of two clusters are left alone until a person has chosen", () => {
+  const { step, message } = plan(fresh({ pods: [onLeft(0, "c2", "former.r1"), onLeft(1), onLeft(2)] }));
+  expect(step.kind).toBe("Wait");
+  expect(message).toContain("x-0 has data of cluster c2, x-1 has data of cluster c1");
+});
+
+test("the first member waits a minute for a word of the others", () => {
+  const pods = [onLeft(0), onLeft(1), unreachable(2)];
+  expect(plan(fresh({ pods }))).toMatchObject({ step: { kind: "Wait" }, reason: "Adopting" });
+  const operation = {
+    type: "Bootstrap",
+    phase: "Wait",
+    target: "x-0",
+    startedMs: NOW_MS - 60_000,
+    attempt: 1,
+  } as const;
+  expect(plan(fresh({ pods, latched: { operation } })).step).toEqual({
+    kind: "GrantAdopt",
+    pod: "x-0",
+    podUid: "p0",
+    memberId: "m0",
+    clusterId: "c1",
+    formerUid: "former",
+  });
+});
+
+test("whoever comes late goes on too, if it is of the same cluster, and disturbs nothing that is in flight", () => {
+  const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 } as const;
+  const late = (clusterId: string): Observation =>
+    observed(3, {
+      cluster: { adopt: "former" },
+      latched: { clusterId: "c1", operation },
+      pods: [pod(0), pod(1), onLeft(2, clusterId)],
+    });
+  expect(plan(late("c1"))).toMatchObject({ step: { kind: "GrantAdopt", pod: "x-2" }, operation });
+  expect(plan(late("c2")).step.kind).toBe("Wait");
+});
+
+test("without a majority of what there was a person is asked", () => {
+  const starting = pod(0, { process: { kind: "Starting", memberId: "m0" } });
+  const { reason, message } = plan(fresh({ pods: [starting, waiting(1, "Lost"), waiting(2, "Empty")] }));
+  expect(reason).toBe("AdoptionBlocked");
+  expect(message).toContain("x-1 waits with a volume that lost its data; x-2 waits with an empty volume");
+});
+
+test("claims that nobody has gone on with are not the cluster's: they are never deleted with its own", () => {
+  const running = observed(1, {
+    cluster: { adopt: "former" },
+    claims: [claim(0), left(1), left(2)],
+  });
+  expect(plan(running).step.kind).toBe("None");
+});
+
+test("a wish that is taken back half-way leaves nobody behind", () => {
+  const story = new Story(leftWorld(3));
+  story.through("GrantAdopt x-0");
+  story.change((world) => {
+    world.isAdopting = false;
+  });
+  expect(story.untilSettled().at(-1)).toBe("Wait ForeignVolume");
+  const { adopt: _, ...cluster } = fresh().cluster;
+  const late = { ...fresh({ latched: { clusterId: "c1" }, pods: [pod(0), onLeft(1), onLeft(2)] }), cluster };
+  expect(plan(late).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
+});
+
+test("fewer members than there are volumes, and the first volume gone: nobody is founded beside the others", () => {
+  const { adopt: _, ...cluster } = fresh({ cluster: { wanted: 1 } }).cluster;
+  const rest = { ...fresh({ pods: [], claims: [left(1), left(2)] }), cluster };
+  expect(plan(rest).reason).toBe("ForeignVolume");
+  const filling = { store: "s", hasStore: true, job: { kind: "Missing" } } as const;
+  expect(plan({ ...rest, filling, cluster: { ...cluster, restore: true } }).reason).toBe("ForeignVolume");
+});
+
+test("a pod of the former cluster that still runs on a silent node founds nothing", () => {
+  const pods = [pod(2, { isFormer: true, terminating: true })];
+  const { adopt: _, ...cluster } = fresh().cluster;
+  const { step } = plan({ ...fresh({ pods, claims: [] }), cluster });
+  expect(step.kind).not.toBe("LatchCluster");
+});

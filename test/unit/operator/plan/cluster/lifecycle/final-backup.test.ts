@@ -1,0 +1,87 @@
+import { expect, test } from "vitest";
+import type { DeletionBackup, Observation } from "../../../../../../operator/plan/cluster/observation.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { claim, NOW_MS, observed, pod } from "../../observed.ts";
+
+const MINUTE_MS = 60_000;
+
+function backup(
+  ordinal: number,
+  state: DeletionBackup["state"],
+  raftTerm = 2,
+  raftIndex = 10,
+  ageMinutes = 0,
+): DeletionBackup {
+  const createdMs = NOW_MS - ageMinutes * MINUTE_MS;
+  return { name: `v${ordinal}`, ordinal, state, raftTerm, raftIndex, createdMs, terminating: false, message: state };
+}
+
+interface Case {
+  readonly voters?: number;
+  readonly learners?: number;
+  readonly claims?: number;
+  readonly final?: DeletionBackup;
+  readonly minutes?: number;
+  readonly different?: Partial<Observation>;
+}
+
+/** The next step for a deleted cluster whose pods have stopped. */
+function next(volumeBackups: readonly DeletionBackup[], given: Case): string {
+  const { voters = 3, learners = 0, claims = voters + learners, final, minutes = 1, different } = given;
+  const startedMs = NOW_MS - minutes * MINUTE_MS;
+  const deletion = {
+    policy: "SnapshotThenDelete",
+    startedMs,
+    volumeBackups,
+    ...(final && { finalBackup: final }),
+  } as const;
+  const { step, reason } = plan({
+    ...observed(voters, { cluster: { deletion }, statefulSet: undefined, pods: [], members: undefined }),
+    latched: { clusterId: "c1", voters, learners },
+    claims: Array.from({ length: claims }, (_, ordinal) => claim(ordinal)),
+    ...different,
+  });
+  if (step.kind === "FinalBackup") return `${step.purpose} ${step.ordinal}`;
+  return reason === "FinalBackupFailed" ? "keep the claims" : step.kind;
+}
+
+const WHOLE = [backup(0, "Whole"), backup(1, "Whole")];
+const STUCK = { pods: [pod(0, { terminating: true }), pod(1, { terminating: true })] };
+
+test.each<[string, readonly DeletionBackup[], Case, string]>([
+  ["a lone volume needs no comparison", [], { voters: 1 }, "Final 0"],
+  ["one volume of three is not enough", [backup(0, "Whole")], {}, "Compare 1"],
+  ["the longer log wins", [backup(0, "Whole", 2, 10), backup(1, "Whole", 2, 11)], {}, "Final 1"],
+  ["a later term beats a longer log", [backup(0, "Whole", 2, 99), backup(1, "Whole", 3, 11)], {}, "Final 1"],
+  ["two volumes of five are not enough", WHOLE, { voters: 5 }, "Compare 2"],
+  ["an unreadable volume is skipped", [backup(0, "Unreadable"), backup(1, "Whole")], {}, "Compare 2"],
+  ["a readable minority", [backup(0, "Unreadable"), backup(1, "Whole"), backup(2, "Empty")], {}, "keep the claims"],
+  ["one claim that is left of three", [backup(0, "Whole")], { claims: 1 }, "keep the claims"],
+  ["a learner on a replaced disk proves nothing", WHOLE, { learners: 1, claims: 3 }, "Compare 2"],
+  [
+    "empty volumes of members that never joined",
+    [backup(0, "Whole"), backup(1, "Empty")],
+    { voters: 1, claims: 2 },
+    "Final 0",
+  ],
+  ["a store that refuses", [backup(0, "Failed")], {}, "keep the claims"],
+  ["a volume whose pod still runs is skipped", [], { different: STUCK }, "Compare 2"],
+  ["pods that do not stop", [backup(2, "Whole")], { different: STUCK }, "Wait"],
+  ["pods that never stop", [backup(2, "Whole")], { different: STUCK, minutes: 10 }, "keep the claims"],
+  ["a backup without a Job", [backup(0, "Blocked", 0, 0, 9)], {}, "Wait"],
+  ["a backup without a Job for ten minutes", [backup(0, "Blocked", 0, 0, 10)], {}, "keep the claims"],
+  ["a slow last backup", WHOLE, { final: backup(0, "Pending", 0, 0, 59) }, "Wait"],
+  ["a last backup of more than an hour", WHOLE, { final: backup(0, "Pending", 0, 0, 60) }, "keep the claims"],
+  ["a last backup that lacks part of the log", [], { final: backup(0, "Unreadable") }, "keep the claims"],
+  ["the compared backups go after the last one", WHOLE, { final: backup(0, "Whole") }, "DeleteBackup"],
+  ["the claims go last", [], { final: backup(0, "Whole") }, "DeleteClaim"],
+  ["a cluster that never ran", [], { different: { latched: {} } }, "keep the claims"],
+  [
+    "a restore that is under way",
+    [],
+    { different: { replacement: { isAsked: false, begun: { isGivenUp: false, hasWayBack: true } } } },
+    "keep the claims",
+  ],
+])("%s", (_name, backups, given, expected) => {
+  expect(next(backups, given)).toBe(expected);
+});

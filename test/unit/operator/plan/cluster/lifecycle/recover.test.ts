@@ -1,0 +1,64 @@
+import { expect, test } from "vitest";
+import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
+import type { Observation, Pod, Recovery } from "../../../../../../operator/plan/cluster/observation.ts";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+
+const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, message: "no room" } as const;
+const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false }) });
+
+/** x-0 has lost its disk, and x-2 is named and backed up. */
+function asked(recovery: Partial<Recovery> = {}, second = unreachable(1)): Observation {
+  const pods = [waiting(0, "Empty"), second, survivor(2)];
+  return observed(3, {
+    members: undefined,
+    pods,
+    recovery: { member: "x-2", isCurrent: true, backups: [BACKUP], ...recovery },
+  });
+}
+
+test.each<readonly [words: string, observation: Observation]>([
+  ["x-7 is not a survivor: there is no such pod", asked({ member: "x-7" })],
+  ["x-0 waits with an empty volume", asked({ member: "x-0" })],
+  ["a majority of the members runs", asked({}, survivor(1))],
+  ["EtcdBackup b failed (no room); raise spec.recovery.attempt", asked({ backups: [{ ...BACKUP, state: "Failed" }] })],
+  ["x-2 has taken writes since", asked({ backups: [{ ...BACKUP, revision: 6 }] })],
+])("a recovery is blocked, and says: %s", (words, observation) => {
+  const { step, reason, message } = plan(observation);
+  expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(words)]);
+});
+
+test("a learner is backed up too, and does not count towards a majority", () => {
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9 }) });
+  expect(plan(asked({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
+  const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
+  expect(plan(asked({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
+});
+
+test("a member that is starting is waited for, but not for ever", () => {
+  const first = asked({}, pod(1, { process: { kind: "Starting" } }));
+  const latched = { ...first.latched, members: memberTable(first) };
+  expect(plan(first).message).toContain("x-1 is starting");
+  expect(plan({ ...first, latched, nowMs: NOW_MS + 119_000 }).step.kind).toBe("Wait");
+  expect(plan({ ...first, latched, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
+});
+
+test.each<readonly [what: string, second: Pod, volumes: readonly number[] | undefined]>([
+  ["does not answer", unreachable(1), [1]],
+  ["has lost its log", waiting(1, "Lost"), [1]],
+  ["has an empty one", waiting(1, "Empty"), undefined],
+])("which volumes are to be read is written down: a member that %s", (_, second, volumes) => {
+  expect(plan(asked({}, second)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+});
+
+test("a survivor's backup is not restored over a quorum that only the operator cannot reach", () => {
+  const pods = [unreachable(0), unreachable(1), pod(2)];
+  expect(plan({ ...asked(), pods }).step.kind).toBe("Wait");
+  expect(plan(observed(3, { pods, replacement: { isAsked: true, isOfSurvivor: true } })).step.kind).toBe("Wait");
+});
+
+test("without a quorum, a pod that cannot be made is named with the API server's words", () => {
+  const statefulSet = { replicas: 3, templateObserved: true, trouble: "exceeded quota" };
+  const { message } = plan(observed(3, { members: undefined, pods: [survivor(2)], statefulSet }));
+  expect(message).toContain("x-0 has no pod (exceeded quota)");
+});

@@ -1,0 +1,69 @@
+import { expect, test } from "vitest";
+import type { Decision } from "../../../../../../operator/plan/cluster/decision.ts";
+import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
+import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
+import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+
+const LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
+
+const survivor = (ordinal: number, raftTerm: number, raftIndex: number): Pod =>
+  pod(ordinal, { process: running(ordinal, { healthy: false, raftTerm, raftIndex, revision: raftIndex - 10 }) });
+
+test("the member that knows most is named first, and what to write", () => {
+  const pods = [waiting(0, "Empty"), survivor(1, 4, 60), survivor(2, 3, 80), unreachable(3), unreachable(4)];
+  const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), LOST);
+  expect(status).toBe("True");
+  expect(message.split(". ")).toEqual([
+    "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none was seen)",
+    "x-1 has revision 50, term 4, last contact 2026-01-02T03:04:05Z; later revisions would be lost (at least 20)",
+    'If the others cannot come back, write spec.recovery: {member: x-2, quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
+  ]);
+});
+
+test("a member that was cut off long before the others were lost is said to lack what they had", () => {
+  const ahead = [0, 1].map((ordinal) => pod(ordinal, { process: running(ordinal, { revision: 500 }) }));
+  const cutOff = observed(3, { nowMs: NOW_MS - 3_600_000, pods: [...ahead, survivor(2, 2, 17)] });
+  const lost = observed(3, { members: undefined, pods: [survivor(2, 2, 17)] });
+  const members = memberTable(lost, memberTable(cutOff, memberTable(observed(3))));
+  expect(recoveryPossible({ ...lost, latched: { ...lost.latched, members } }, LOST).message).toContain(
+    "x-2 has revision 7, term 2, last contact 2026-01-02T02:04:05Z; later revisions would be lost (at least 493)",
+  );
+});
+
+test("a member that serves has a quorum, even if the operator reaches nobody else", () => {
+  const pods = [unreachable(0), unreachable(1), pod(2)];
+  expect(recoveryPossible(observed(3, { pods }), LOST)).toMatchObject({ status: "False", reason: "QuorumHealthy" });
+});
+
+test("members that are a majority need nobody's help, and one that is being stopped is no survivor", () => {
+  const all = [survivor(0, 2, 9), survivor(1, 2, 9), survivor(2, 2, 9)];
+  expect(recoveryPossible(observed(3, { members: undefined, pods: all }), LOST)).toMatchObject({
+    status: "False",
+    reason: "QuorumLost",
+  });
+  const stopping = all.map((each) => ({ ...each, terminating: true }));
+  expect(recoveryPossible(observed(3, { members: undefined, pods: stopping }), LOST)).toMatchObject({
+    reason: "NoSurvivor",
+  });
+});
+
+test("as long as a volume may have data, nobody is told to restore an old backup", () => {
+  const pods = [waiting(0, "Empty"), waiting(1, "Lost"), pod(2, { process: { kind: "Starting", memberId: "m2" } })];
+  const { reason, message } = recoveryPossible(observed(3, { members: undefined, pods }), LOST);
+  expect([reason, message]).toEqual(["NoSurvivor", expect.stringMatching(/Its data may be there: x-2 is not ready/)]);
+  const podless = recoveryPossible(observed(3, { members: undefined, pods: pods.slice(0, 2) }), LOST);
+  expect(podless.message).toContain("Its data may be there: x-2 has no pod");
+  const empty = recoveryPossible(observed(2, { members: undefined, pods: pods.slice(0, 2) }), LOST);
+  expect(empty.message).toBe("no volume has a member's data: restore a backup in place");
+});
+
+test("a learner has never had a say, and nobody is asked to recover what is well", () => {
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true }) });
+  const pods = [unreachable(0), learner, unreachable(2)];
+  expect(recoveryPossible(observed(3, { members: undefined, pods }), LOST)).toMatchObject({
+    status: "False",
+    reason: "NoSurvivor",
+  });
+  expect(recoveryPossible(observed(3), { ...LOST, reason: "AsWanted" })).toMatchObject({ status: "False" });
+});

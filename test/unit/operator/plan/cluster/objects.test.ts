@@ -1,0 +1,125 @@
+import { describe, expect, test } from "vitest";
+import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
+import type { ClusterObject, Observation } from "../../../../../operator/plan/cluster/observation.ts";
+import { plan } from "../../../../../operator/plan/plan.ts";
+import { refusalKey } from "../../../../../operator/plan/cluster/refusal-backoff.ts";
+import type { Refusal } from "../../../../../operator/plan/cluster/refusal.ts";
+import type { Step } from "../../../../../operator/plan/cluster/step.ts";
+import { NOW_MS, observed, voter } from "../observed.ts";
+
+const service = (state: ClusterObject["state"]): ClusterObject => ({ kind: "Service", name: "x-client", state });
+const SET: ClusterObject = { kind: "StatefulSet", name: "x", state: "Different" };
+const APPLY = { kind: "ApplyObject", object: "Service", name: "x-client" } as const;
+
+const refusal = (step: Step, different: Partial<Refusal> = {}): Refusal => ({
+  key: refusalKey(step),
+  reason: "ObjectRefused",
+  message: "exceeded quota",
+  retryAtMs: NOW_MS + 1000,
+  ...different,
+});
+
+function progressing(observation: Observation) {
+  return clusterConditions(observation, plan(observation)).find(({ type }) => type === "Progressing");
+}
+
+describe("the objects of a cluster", () => {
+  test("are made after its finalizer, and before its pods", () => {
+    const fresh = { latched: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
+    const objects = [service("Missing")];
+    expect(plan(observed(3, { ...fresh, objects, cluster: { held: false } })).step).toEqual({ kind: "AddFinalizer" });
+    expect(plan(observed(3, { ...fresh, objects })).step).toEqual(APPLY);
+    expect(plan(observed(3, { ...fresh, objects: [service("AsWanted")] })).step.kind).toBe("ScaleStatefulSet");
+  });
+
+  test("are not said to be as wanted while one is not", () => {
+    expect(progressing(observed(3, { objects: [service("Different")] }))).toMatchObject({
+      status: "True",
+      reason: "ApplyingObjects",
+    });
+  });
+
+  test("are applied once by a new operator, and nobody hears of it", () => {
+    const observation = observed(3, { objects: [service("Unconfirmed")] });
+    expect(plan(observation)).toMatchObject({ step: APPLY, reason: "AsWanted" });
+    expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
+  });
+
+  test("are left alone in a cluster that is paused", () => {
+    expect(plan(observed(3, { objects: [service("Missing")], cluster: { paused: true } })).step.kind).toBe("None");
+  });
+});
+
+describe("what is refused", () => {
+  test("is told, and the rest goes on", () => {
+    const observation = observed(3, {
+      objects: [service("Different")],
+      refusals: [refusal(APPLY)],
+      cluster: { wanted: 2 },
+    });
+    expect(plan(observation).step.kind).toBe("RemoveMember");
+    expect(progressing(observation)).toMatchObject({
+      status: "False",
+      reason: "ObjectRefused",
+      message: "exceeded quota; meanwhile: x-2 leaves the cluster",
+    });
+  });
+
+  test("is tried again when its time has come, and still told", () => {
+    const observation = observed(3, {
+      objects: [service("Different")],
+      refusals: [refusal(APPLY, { retryAtMs: NOW_MS })],
+    });
+    expect(plan(observation).step).toEqual(APPLY);
+    expect(progressing(observation)).toMatchObject({ status: "False", reason: "ObjectRefused" });
+  });
+
+  test("is an event alone if it is the ConfigMap for applications, and somebody else has one of that name", () => {
+    const step = { kind: "ApplyObject", object: "ConfigMap", name: "x-connection" } as const;
+    const observation = observed(3, { refusals: [refusal(step, { reason: "ForeignObject" })] });
+    expect(progressing(observation)).toMatchObject({ status: "False", reason: "AsWanted" });
+    expect(progressing({ ...observation, refusals: [refusal(step)] })).toMatchObject({ reason: "ObjectRefused" });
+  });
+
+  test("keeps a cluster from being begun with, if its pods would need it", () => {
+    const fresh = { latched: {}, statefulSet: undefined, pods: [], claims: [], members: undefined };
+    const foreign = refusal(APPLY, { reason: "ForeignObject", message: "Service x-client is somebody else's" });
+    const observation = observed(3, { ...fresh, objects: [service("Missing")], refusals: [foreign] });
+    expect(plan(observation).step.kind).toBe("Wait");
+    expect(progressing(observation)).toMatchObject({ status: "False", reason: "ForeignObject" });
+  });
+
+  test("does not keep a lost member from being replaced when more pods are refused", () => {
+    const scale = { kind: "ScaleStatefulSet", replicas: 5 } as const;
+    const lost = observed(3, { cluster: { wanted: 5 }, refusals: [refusal(scale)] });
+    const pods = lost.pods.map((each) =>
+      each.ordinal === 2 ? { ...each, ready: false, process: { kind: "Waiting", volume: "Empty" } as const } : each,
+    );
+    expect(plan({ ...lost, pods }).step.kind).toBe("StartReplace");
+  });
+
+  test("of a deletion does not hold it for ever: the claims are kept", () => {
+    const deletion = { policy: "SnapshotThenDelete", volumeBackups: [], startedMs: NOW_MS - 700_000 } as const;
+    const refusals = [refusal({ kind: "FinalBackup", ordinal: 0, purpose: "Compare" })];
+    expect(plan(observed(3, { cluster: { deletion }, refusals, statefulSet: undefined, pods: [] }))).toMatchObject({
+      step: { kind: "RemoveFinalizer" },
+      reason: "FinalBackupFailed",
+    });
+  });
+});
+
+test("an upgrade that waits for its turn leaves the StatefulSet alone, and nothing else", () => {
+  const other = {
+    key: "ns/a",
+    change: "Operator",
+    lastChange: "Spec",
+    isRolling: false,
+    pods: [{ upToDate: true, ready: true }],
+    isWell: true,
+    isStuck: false,
+  } as const;
+  const upgrade = { key: "ns/x", fleet: [other, { ...other, key: "ns/x" }] };
+  expect(plan(observed(3, { objects: [SET], upgrade }))).toMatchObject({ reason: "UpgradeWaiting" });
+  expect(plan(observed(3, { objects: [SET, service("Missing")], upgrade })).step).toEqual(APPLY);
+  expect(plan(observed(3, { objects: [SET], members: [voter(0), voter(1), voter(2)] })).step.kind).toBe("ApplyObject");
+});

@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { backupReadiness } from "../../../../../operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "../../../../../operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "../../../../../operator/plan/plan.ts";
+import { etcdCluster } from "../../../../support/operator-objects.ts";
+import { observed, pod, running, unreachable } from "../observed.ts";
+
+test.each([
+  ["are summed over the members", "Optional", [1, 0, 2], 0, 3],
+  ["are not written again whenever they move", "Optional", [1, 0, 2], 5, 5],
+  ["are unknown while a member is silent", "Optional", [0, undefined, 0], 0, undefined],
+  ["are not counted without TLS", "Disabled", [0, 0, 0], 0, undefined],
+] as const)("plain connections %s", (_, mode, counts, before, expected) => {
+  const pods = counts.map((plainConnections, at) =>
+    plainConnections === undefined ? unreachable(at) : pod(at, { process: running(at, { plainConnections }) }),
+  );
+  const seen = observed(3, { pods, cluster: { tls: { mode } } });
+  const cluster = { ...etcdCluster(), status: { tls: { mode, plainConnections: before } } };
+  const backups = backupReadiness({ clusterUid: "", backups: [], schedules: [], lastBackup: undefined });
+  expect(clusterStatus(seen, plan(seen), cluster, { refreshesNumbers: false, backups }).tls?.plainConnections).toBe(
+    expected,
+  );
+});

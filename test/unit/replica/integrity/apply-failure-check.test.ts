@@ -1,0 +1,71 @@
+import { expect, test } from "vitest";
+import { DivergenceError, EntryJury } from "../../../../server/replica/integrity/apply-failure-check.ts";
+import type { Replica } from "../../../../server/volume/replica.ts";
+import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import type { EntryOutcome, PeerCalls } from "../../../../server/ports/network.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+
+const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+
+/** Member 1 of three, or of as many as there are answers; one list of answers for each of the others. */
+function jury(...others: readonly (readonly EntryOutcome[])[]) {
+  const machine = new TestMachine();
+  const failures: unknown[] = [];
+  const voters = [1n, ...others.map((_, at) => BigInt(at + 2))];
+  const asked = others.map(() => 0);
+  const calls = {
+    entryOutcome: async ([url = ""]: readonly string[]) => {
+      const at = Number(url);
+      return others[at]?.[Math.min(asked[at]!++, others[at].length - 1)] ?? "pending";
+    },
+  } as unknown as PeerCalls;
+  const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const replica = { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState } as Replica;
+  replica.machine.membership.member = (id) => ({ peerUrls: [String(id - 2n)] }) as never;
+  const subject = new EntryJury({
+    selfId: 1n,
+    replica,
+    logger,
+    calls,
+    flusher: { flush: async () => machine.flush() } as unknown as StoreFlusher,
+    // What waits goes on at once.
+    clock: { after: (_: number, task: () => void) => void setImmediate(task) } as never,
+    onFailure: (error) => failures.push(error),
+  });
+  return { subject, machine, failures };
+}
+
+test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"]>([
+  ["a lone member", [], "passed over"],
+  ["one of two", [["failed"]], "passed over"],
+  ["one of two, the other has applied it", [["applied"]], "alone"],
+  ["one of three that come to it one after the other", [["pending", "pending", "failed"], ["pending"]], "passed over"],
+  ["one of three, the others have applied it", [["applied"], ["pending", "applied"]], "alone"],
+  ["one of three, the others differ", [["applied"], ["pending", "failed"]], "passed over"],
+])("%s with an entry that it cannot work out", async (_, others, expected) => {
+  const { subject } = jury(...others);
+  const end = subject.passOver(7, new Error("a bug"));
+  if (expected === "alone") await expect(end).rejects.toThrow(DivergenceError);
+  else await end;
+});
+
+test("a member that has applied what most others could not ends, and does not start again on that data", async () => {
+  const { subject, machine, failures } = jury(["failed"], ["failed"]);
+  for (const value of ["1", "2"]) machine.put("a", value);
+  expect(subject.answer(3)).toBe("pending");
+  expect(subject.answer(2)).toBe("applied");
+  await expect.poll(() => failures).toHaveLength(1);
+  expect(failures[0]).toBeInstanceOf(DivergenceError);
+  expect(machine.restarted().machine.failedEntries.divergedAt).toBe(2);
+});
+
+test("a member that is asked by one that is alone with its bug goes on", async () => {
+  const { subject, machine, failures } = jury(["failed"], ["applied"]);
+  machine.put("a", "1");
+  expect(subject.answer(1)).toBe("applied");
+  await new Promise((resolve) => {
+    setTimeout(resolve, 20);
+  });
+  expect(failures).toEqual([]);
+});

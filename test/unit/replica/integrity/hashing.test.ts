@@ -1,0 +1,79 @@
+import { expect, test } from "vitest";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
+import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
+import { Hashing, type HashingOptions } from "../../../../server/replica/integrity/hashing.ts";
+import { Pins } from "../../../../server/replica/store/pins.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+test("HashKV at a compaction that has just begun is the hash that every member keeps of it", async () => {
+  const kept: HashKvResult = { revision: 5, compactRevision: 0, hash: 42 };
+  const jobs: readonly CompactionJob[] = [{ revision: 5, previousRevision: 0, isResumed: false }];
+  let cached: HashKvResult | undefined;
+  const mvcc = { compactionJobs: jobs, cachedHash: () => cached };
+  const hashing = new Hashing({ replica: { machine: { mvcc } } } as unknown as HashingOptions);
+  let answer: HashKvResult | undefined;
+  void hashing.hashKv(5).then((hash) => {
+    answer = hash;
+  });
+  await turn();
+  hashing.onCompactionHashed();
+  await turn();
+  expect(answer).toBeUndefined();
+  cached = kept;
+  hashing.onCompactionHashed();
+  await turn();
+  expect(answer).toBe(kept);
+});
+
+test("a hash whose scan is cut in the middle is computed again from the start", async () => {
+  const member = new TestMachine();
+  for (let i = 0; i < 10; i++) member.put(`k${String(i)}`, "v".repeat(100_000));
+  const clock = new ManualClock();
+  const store = new MemoryStore();
+  const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const replica = { machine: member.machine, store, storeFolder: "", confState };
+  const flusher = new StoreFlusher(replica, clock, (error) => {
+    throw error;
+  });
+  const turns = new Turns(clock);
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), turns });
+  const point = { revision: 9, compactRevision: 0 };
+  const expected = [await hashing.hashAt(point), await hashing.hash()];
+  const scan = store.scan.bind(store);
+  let slices = 0;
+  store.scan = (range) => {
+    const whole = scan(range);
+    return { ...whole, next: (limit) => (++slices === 2 ? Promise.reject(new ScanCutError()) : whole.next(limit)) };
+  };
+  const actual: unknown[] = [await hashing.hashAt(point)];
+  slices = 0;
+  actual.push(await hashing.hash());
+  expect(actual).toEqual(expected);
+  const asker = { isCancelled: true };
+  await expect(hashing.hashKv(0, asker)).rejects.toThrow("canceled");
+  await expect(hashing.hash(asker)).rejects.toThrow("canceled");
+});
+
+test("HashKV that a snapshot overtakes is that of the new state, not of its rows by the old one's index", async () => {
+  const [before, after] = [new TestMachine(), new TestMachine()];
+  for (const member of [before, after]) for (let i = 0; i < 10; i++) member.put("k", String(i));
+  after.compact(10);
+  const clock = new ManualClock();
+  const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const replica = { machine: before.machine, store: new MemoryStore(), storeFolder: "", confState };
+  const flusher = new StoreFlusher(replica, clock, () => undefined);
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), turns: new Turns(clock) });
+  const installed = flusher.whileStopped(async () => {
+    await turn();
+    Object.assign(replica, { machine: after.machine, store: new MemoryStore() });
+  });
+  await expect(hashing.hashKv(5)).rejects.toThrow("compacted");
+  await installed;
+});

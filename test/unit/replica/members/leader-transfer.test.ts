@@ -1,0 +1,175 @@
+import { expect, test } from "vitest";
+import { Leadership } from "../../../../server/replica/leadership.ts";
+import { LeaderTransfer } from "../../../../server/replica/members/leader-transfer.ts";
+import type { Member } from "../../../../server/cluster/member.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+const SELF = 1n;
+
+/** A member; `sinceMs` is since when it is connected. */
+interface Kind {
+  readonly isLearner?: boolean;
+  readonly isLeaving?: true;
+  readonly sinceMs?: number;
+  readonly match?: number;
+}
+
+/** This member is the first; it leads unless another leader is named. */
+function setUp(kinds: readonly Kind[], leader = SELF) {
+  const clock = new ManualClock();
+  const leadership = new Leadership();
+  leadership.update(leader, leader === SELF, clock.nowMs);
+  const members: Member[] = kinds.map(({ isLearner = false, isLeaving }, position) => ({
+    id: BigInt(position + 1),
+    name: "",
+    peerUrls: [],
+    clientUrls: [],
+    replaces: undefined,
+    isLearner,
+    ...(isLeaving && { isLeaving }),
+  }));
+  const transfers: bigint[] = [];
+  const standings = new Map(
+    kinds.map(({ match = 0, sinceMs }, position) => [
+      BigInt(position + 1),
+      { match, activeSinceMs: sinceMs, isHeard: true },
+    ]),
+  );
+  const transfer = new LeaderTransfer({
+    selfId: SELF,
+    clock,
+    leadership,
+    log: {
+      transferLeader: (id) => void transfers.push(id),
+      standings: async () => ({ isCurrent: true, members: standings }),
+    },
+    members: () => members,
+    electionTimeoutMs: 100,
+  });
+  return { clock, leadership, transfer, transfers };
+}
+
+function settle(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
+test.each<[string, readonly Kind[], bigint, bigint, string]>([
+  ["a follower moves nothing", [{}, {}], 2n, 2n, "not-leader"],
+  ["a learner cannot lead", [{}, { isLearner: true }], SELF, 2n, "bad-leader-transferee"],
+  ["nobody leads whom nobody knows", [{}, {}], SELF, 9n, "bad-leader-transferee"],
+])("%s", async (_, kinds, leader, target, fault) => {
+  const { transfer, transfers } = setUp(kinds, leader);
+  await expect(transfer.to(target, 1000)).rejects.toMatchObject({ fault });
+  expect(transfers).toEqual([]);
+});
+
+test("a transfer to oneself is done already", async () => {
+  const { transfer, transfers } = setUp([{}, {}]);
+  await transfer.to(SELF, 1000);
+  expect(transfers).toEqual([]);
+});
+
+test("a transfer is over when somebody leads, and has failed if that is not the target", async () => {
+  for (const leader of [2n, 3n]) {
+    const { transfer, transfers, leadership } = setUp([{}, {}, {}]);
+    let outcome: unknown = "waits";
+    void transfer.to(2n, 1000).then(
+      () => (outcome = "moved"),
+      (error: unknown) => (outcome = error),
+    );
+    await settle();
+    expect(transfers).toEqual([2n]);
+    leadership.update(0n, false, 0);
+    await settle();
+    expect(outcome).toBe("waits");
+    leadership.update(leader, false, 0);
+    await settle();
+    if (leader === 2n) expect(outcome).toBe("moved");
+    else expect(outcome).toMatchObject({ fault: "leader-changed" });
+  }
+});
+
+test("a second transfer waits for the first, or until raft has given that up", async () => {
+  const { transfer, transfers, leadership, clock } = setUp([{}, { sinceMs: 1 }, {}]);
+  void transfer.to(3n, 1000).catch(() => undefined);
+  const away = transfer.away(1000);
+  await settle();
+  clock.advance(99);
+  await settle();
+  expect(transfers).toEqual([3n]);
+  clock.advance(1);
+  await settle();
+  expect(transfers).toEqual([3n, 2n]);
+  leadership.update(2n, false, 0);
+  expect(await away).toBe(true);
+
+  const fast = setUp([{}, { sinceMs: 1 }, {}]);
+  const moved = fast.transfer.to(3n, 1000);
+  const second = fast.transfer.away(1000);
+  await settle();
+  fast.leadership.update(3n, false, 0);
+  await moved;
+  expect(await second).toBe(true);
+  expect(fast.transfers).toEqual([3n]);
+});
+
+test("a transfer that takes too long is told so, and a late one changes nothing", async () => {
+  const { transfer, leadership, clock } = setUp([{}, {}]);
+  const moved = transfer.to(2n, 1000);
+  await settle();
+  clock.advance(999);
+  await settle();
+  clock.advance(1);
+  await expect(moved).rejects.toMatchObject({ fault: "timeout-leader-transfer" });
+  leadership.update(2n, false, 0);
+});
+
+test("before a shutdown the voter that has been connected longest leads on", async () => {
+  const kinds = [
+    {},
+    { sinceMs: 500 },
+    { sinceMs: 100 },
+    { sinceMs: 1, isLearner: true },
+    { sinceMs: 2, isLeaving: true as const },
+  ];
+  const { transfer, transfers, leadership } = setUp(kinds);
+  const away = transfer.away(1000);
+  await settle();
+  expect(transfers).toEqual([3n]);
+  leadership.update(3n, false, 0);
+  expect(await away).toBe(true);
+});
+
+test.each<[string, readonly Kind[], bigint]>([
+  ["nobody is connected", [{}, {}], SELF],
+  ["this member does not lead", [{}, { sinceMs: 1 }], 2n],
+])("before a shutdown nothing moves when %s", async (_, kinds, leader) => {
+  const { transfer, transfers } = setUp(kinds, leader);
+  expect(await transfer.away(1000)).toBe(false);
+  expect(transfers).toEqual([]);
+});
+
+test("a leader that is to go is relieved by this follower, which waits for it only so long", async () => {
+  const { transfer, transfers, clock } = setUp([{}, {}], 2n);
+  let isOver = false;
+  const moved = transfer.from(2n, 100).then(() => {
+    isOver = true;
+  });
+  expect(transfers).toEqual([SELF]);
+  for (let passedMs = 0; passedMs < 80; passedMs += 20) {
+    clock.advance(20);
+    await settle();
+  }
+  expect(isOver).toBe(false);
+  clock.advance(20);
+  await moved;
+});
+
+test("a learner relieves nobody, and who does not lead need not be relieved", async () => {
+  const learner = setUp([{ isLearner: true }, {}], 2n);
+  await learner.transfer.from(2n, 100);
+  expect(learner.transfers).toEqual([]);
+  const other = setUp([{}, {}, {}], 2n);
+  await other.transfer.from(3n, 100);
+  expect(other.transfers).toEqual([]);
+});

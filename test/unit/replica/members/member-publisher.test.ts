@@ -1,0 +1,67 @@
+import { expect, test, vi } from "vitest";
+import { MemberPublisher } from "../../../../server/replica/members/member-publisher.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+
+const OWN = { name: "m1", clientUrls: ["http://m1:2379"] };
+
+function setUp(attributes: typeof OWN | undefined) {
+  const clock = new ManualClock();
+  const state = { attributes, leader: 0n };
+  const proposal = Promise.withResolvers<void>();
+  const propose = vi.fn(() => proposal.promise);
+  const publisher = new MemberPublisher({
+    clock,
+    selfId: 1n,
+    clusterId: 2n,
+    ...OWN,
+    logger: silentLogger,
+    propose,
+    leadership: state,
+    attributes: () => state.attributes,
+  });
+  const isPublished = vi.fn();
+  void publisher.published.then(isPublished);
+  return { clock, state, proposal, propose, isPublished };
+}
+
+const settle = (): Promise<unknown> => new Promise(setImmediate);
+
+test("a new member is there as soon as a database that it received names it", async () => {
+  const { clock, state, isPublished } = setUp(undefined);
+  // As its founders wrote it down: found by DNS, a member has another name, and nobody knows its client URLs.
+  for (const founded of [undefined, { name: "0", clientUrls: [] }, { name: "m1", clientUrls: [] }]) {
+    state.attributes = founded;
+    clock.advance(500);
+    await settle();
+    expect(isPublished).not.toHaveBeenCalled();
+  }
+  state.attributes = OWN;
+  clock.advance(100);
+  await settle();
+  expect(isPublished).toHaveBeenCalled();
+});
+
+test("one that starts again is there when the cluster has heard of it anew", async () => {
+  const { clock, proposal, isPublished } = setUp(OWN);
+  clock.advance(1000);
+  await settle();
+  expect(isPublished).not.toHaveBeenCalled();
+  proposal.resolve();
+  await settle();
+  expect(isPublished).toHaveBeenCalled();
+});
+
+test("a proposal that a leader does not answer is followed by another, less and less often", async () => {
+  const { clock, state, proposal, propose } = setUp(OWN);
+  const proposalsAfter = (ms: number): number => {
+    clock.advance(ms);
+    return propose.mock.calls.length;
+  };
+  expect(proposalsAfter(5000)).toBe(1);
+  state.leader = 3n;
+  expect([500, 100, 1000, 100].map(proposalsAfter)).toEqual([1, 2, 2, 3]);
+  proposal.resolve();
+  await settle();
+  expect(proposalsAfter(10_000)).toBe(3);
+});

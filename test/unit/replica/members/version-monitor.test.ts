@@ -1,0 +1,180 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { describe, expect, test } from "vitest";
+import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { memberJson } from "../../../../server/cluster/member-json.ts";
+import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
+import { Leadership } from "../../../../server/replica/leadership.ts";
+import type { Command } from "../../../../server/replica/command.ts";
+import { VersionMonitor } from "../../../../server/replica/members/version-monitor.ts";
+import type { PeerCalls, PeerVersion } from "../../../../server/ports/network.ts";
+import { InternalRaftRequestSchema } from "../../../../server/proto/gen/raft_internal_pb.js";
+import { ConfChangeType, EntryType } from "../../../../server/proto/raft-message.ts";
+import { MemoryStorage } from "../../../../server/raft/memory-storage.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+
+const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+const none = (): Promise<never> => Promise.reject(new Error("cannot be reached"));
+
+function answer(etcdserver: string, kvorum?: string): PeerVersion {
+  return { etcdserver, etcdcluster: "not_decided", storage: "", ...(kvorum !== undefined && { kvorum }) };
+}
+
+/** Member 1 with two peers that say these versions; undefined: no answer. */
+function monitorWith(
+  answers: readonly (PeerVersion | undefined)[],
+  names: readonly string[] = ["m1", "m2", "m3"],
+  awareness?: ConstructorParameters<typeof Leadership>[0],
+) {
+  const { machine } = new TestMachine({ compatibility: COMPATIBILITIES["3.6"] });
+  names.forEach((name, position) => {
+    const id = BigInt(position + 1);
+    const peerUrls = [`http://${String(id)}:2380`];
+    const member = { id, name, peerUrls, clientUrls: [], isLearner: false, replaces: undefined };
+    const context = new TextEncoder().encode(memberJson(member));
+    const change = { id: 0n, type: ConfChangeType.AddNode, nodeId: id, context };
+    machine.applyConfChange({ index: position + 1, term: 1 }, change);
+  });
+  const said = [...answers];
+  const version = ([url = ""]: readonly string[]) => {
+    const found = said[Number(/\d+/.exec(url)?.[0]) - 2];
+    return found ? Promise.resolve(found) : none();
+  };
+  const calls = { version } as unknown as PeerCalls;
+  const proposed: (string | undefined)[] = [];
+  const jobs: (boolean | undefined)[] = [];
+  const leadership = new Leadership(awareness);
+  const propose = async (command: Command) => {
+    if (command.downgradeInfoSet) jobs.push(command.downgradeInfoSet.enabled);
+    else proposed.push(command.clusterVersionSet?.ver);
+  };
+  const replica = { machine, store: new MemoryStore(), storeFolder: "", confState };
+  const clock = new ManualClock();
+  const log = new MemoryStorage();
+  const read = async (after: number, maxBytes: number) => entriesAfter(log, after, maxBytes);
+  const options = { selfId: 1n, replica, leadership, log: { read }, calls, clock, logger, propose };
+  const monitor = new VersionMonitor(options);
+  return { monitor, machine, leadership, log, clock, proposed, jobs, said };
+}
+
+const turn = (): Promise<unknown> => new Promise(setImmediate);
+
+describe("the cluster's version", () => {
+  test.each([
+    ["ours if all others are as new", [answer("3.6.16"), answer("3.6.1")], "3.6.0"],
+    ["that of the oldest member", [answer("3.5.9"), answer("3.6.1")], "3.5.0"],
+    ["the lowest there is while somebody does not answer", [answer("3.6.1"), undefined], "3.0.0"],
+  ])("is %s", async (_, answers, expected) => {
+    const { leadership, proposed } = monitorWith(answers);
+    leadership.update(1n, true, 0);
+    await turn();
+    expect(proposed).toEqual([expected]);
+  });
+
+  test("is decided as soon as a new leader is confirmed, also if it asks the others just then", async () => {
+    const awareness = { isCurrent: false, look: () => undefined };
+    const { monitor, leadership, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")], undefined, awareness);
+    leadership.update(1n, true, 0);
+    awareness.isCurrent = true;
+    monitor.onOffice();
+    expect(proposed).toEqual([]);
+    await turn();
+    expect(proposed).toEqual(["3.6.0"]);
+  });
+
+  test("is decided by the leader only", async () => {
+    const { leadership, clock, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")]);
+    leadership.update(2n, false, 0);
+    clock.advance(10_000);
+    await turn();
+    expect(proposed).toEqual([]);
+  });
+});
+
+describe("a downgrade to 3.6", () => {
+  test.each<[string, readonly [string, string], readonly string[], readonly boolean[]]>([
+    ["makes 3.6 the cluster's version", ["3.7.0", "3.7.4"], ["3.6.0"], []],
+    ["waits for the last member once that is so", ["3.6.0", "3.7.4"], [], []],
+    ["is done when all members are of that version", ["3.6.0", "3.6.9"], [], [false]],
+  ])("%s", async (_, [clusterVersion, theirs], expected, expectedJobs) => {
+    const { machine, leadership, proposed, jobs } = monitorWith([answer(theirs), answer(theirs)]);
+    machine.membership.setClusterVersion(clusterVersion);
+    machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.6.0" });
+    leadership.update(1n, true, 0);
+    await turn();
+    expect([proposed, jobs]).toEqual([expected, expectedJobs]);
+  });
+
+  test("changes nothing while somebody does not answer", async () => {
+    const { machine, leadership, proposed, jobs } = monitorWith([answer("3.6.1"), undefined]);
+    machine.membership.setClusterVersion("3.6.0");
+    machine.membership.setDowngrade({ isEnabled: true, targetVersion: "3.5.0" });
+    leadership.update(1n, true, 0);
+    await turn();
+    expect([proposed, jobs]).toEqual([[], []]);
+  });
+});
+
+describe("the store's version", () => {
+  test("is the cluster's again four seconds after it was not, on every member", async () => {
+    const { machine, leadership, clock } = monitorWith([answer("3.6.1"), answer("3.6.1")]);
+    leadership.update(2n, false, 0);
+    machine.membership.setClusterVersion("3.6.0");
+    clock.advance(3999);
+    expect(machine.storageVersion.row).toBeUndefined();
+    clock.advance(1);
+    expect(machine.storageVersion.row).toBe("3.6.0");
+  });
+
+  test("follows the cluster to 3.5", async () => {
+    const { monitor, machine } = monitorWith([answer("3.5.9"), answer("3.5.9")]);
+    machine.storageVersion.load("3.6.0");
+    machine.membership.setClusterVersion("3.5.0");
+    await monitor.updateStorage();
+    expect([machine.storageVersion.row, machine.storageVersion.detected]).toEqual([undefined, "3.5.0"]);
+  });
+
+  test("stays while the log holds what 3.5 does not know, until a snapshot leaves that behind", async () => {
+    const { monitor, machine, log } = monitorWith([answer("3.5.9"), answer("3.5.9")]);
+    const request = create(InternalRaftRequestSchema, { downgradeVersionTest: { ver: "3.6.0" } });
+    const data = toBinary(InternalRaftRequestSchema, request);
+    log.append([
+      { type: EntryType.Normal, term: 1, index: 1, data: undefined },
+      { type: EntryType.Normal, term: 1, index: 2, data },
+      { type: EntryType.Normal, term: 1, index: 3, data: undefined },
+    ]);
+    log.createSnapshot(1, confState, undefined);
+    machine.storageVersion.load("3.6.0");
+    machine.membership.setClusterVersion("3.5.0");
+    await monitor.updateStorage();
+    expect(machine.storageVersion.row).toBe("3.6.0");
+    log.createSnapshot(2, confState, undefined);
+    await monitor.updateStorage();
+    expect(machine.storageVersion.row).toBeUndefined();
+  });
+});
+
+describe("joint changes", () => {
+  test.each([
+    ["are used if every member is Kvorum's", [answer("3.6.1", "0.1.0"), answer("3.6.1", "0.1.0")], true],
+    ["are not used beside an etcd", [answer("3.6.1", "0.1.0"), answer("3.6.1")], false],
+    ["are not used beside a member that was never heard", [answer("3.6.1", "0.1.0"), undefined], false],
+  ])("%s", async (_, answers, expected) => {
+    expect(await monitorWith(answers).monitor.allAreKvorum()).toBe(expected);
+  });
+
+  test("are used beside a Kvorum member that has died since it was heard", async () => {
+    const { monitor, said } = monitorWith([answer("3.6.1", "0.1.0"), answer("3.6.1", "0.1.0")]);
+    await monitor.allAreKvorum();
+    said[1] = undefined;
+    expect(await monitor.allAreKvorum()).toBe(true);
+    expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
+  });
+
+  test("are used beside a member that has not started", async () => {
+    const { monitor } = monitorWith([answer("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
+    expect(await monitor.allAreKvorum()).toBe(true);
+  });
+});

@@ -1,0 +1,32 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { SnapshotSlots } from "../../../../server/replica/snapshots/snapshot-slots.ts";
+
+/** Connections are named by their host and a number. Each asks so often; returns who was served, oldest slot given back first. */
+async function served(asks: Record<string, number>, givenBack: number): Promise<string> {
+  const slots = new SnapshotSlots();
+  const turns: { name: string; giveBack: () => void }[] = [];
+  for (const [name, count] of Object.entries(asks)) {
+    const reader = { host: name.charAt(0), connection: {}, onOver: () => {} };
+    for (let i = 0; i < count; i++) void slots.take(reader).then((giveBack) => turns.push({ name, giveBack }));
+  }
+  await nextTurn();
+  for (let i = 0; i < givenBack; i++) {
+    turns[i]?.giveBack();
+    await nextTurn();
+  }
+  return turns.map(({ name }) => name).join(" ");
+}
+
+test("a connection leaves a slot for its host, and a host one for other hosts", async () => {
+  expect(await served({ a1: 400, a2: 400, a3: 400, b1: 1 }, 0)).toBe("a1 a1 a2 b1");
+});
+
+test("hosts take turns, and so do the connections of each", async () => {
+  expect(await served({ a1: 400, a2: 400, a3: 1, b1: 400, c1: 1 }, 6)).toBe("a1 a1 a2 b1 a1 b1 c1 a2 b1 a3");
+});
+
+test("a reader that has left takes no slot", async () => {
+  const taking = new SnapshotSlots().take({ host: "a", connection: {}, onOver: (run) => run() });
+  await expect(taking).rejects.toMatchObject({ fault: "canceled" });
+});

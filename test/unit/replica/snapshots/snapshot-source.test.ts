@@ -1,0 +1,115 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { DomainError } from "../../../../server/base/domain-error.ts";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { Pins } from "../../../../server/replica/store/pins.ts";
+import type { Replica } from "../../../../server/volume/replica.ts";
+import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";
+import { SnapshotSource, type TakenSnapshot } from "../../../../server/replica/snapshots/snapshot-source.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import type { Logger } from "../../../../server/ports/logger.ts";
+import { readDatabase } from "../../../../server/snapshot/snapshot-file.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { SimulatedDisk } from "../../../support/simulated-disk.ts";
+import { gather } from "../../../support/snapshot-rows.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+
+const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
+let hosts = 0;
+const newReader = () => ({ host: String(hosts++), connection: {}, onOver: () => {} });
+const wanted = (): boolean => true;
+
+async function bytesOf(taken: TakenSnapshot): Promise<Buffer> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of taken.read()) pieces.push(piece.slice());
+  return Buffer.concat(pieces);
+}
+
+async function keysIn(database: Uint8Array): Promise<number> {
+  const file = await new SimulatedDisk().open("/db", "create");
+  await file.write([database], 0);
+  return (await gather(readDatabase(file))).filter(({ bucket }) => bucket === "key").length;
+}
+
+describe("a database on its way", () => {
+  let clock: ManualClock;
+  let member: TestMachine;
+  let views: Pins;
+  let source: SnapshotSource;
+  let flusher: StoreFlusher;
+
+  beforeEach(() => {
+    clock = new ManualClock();
+    member = new TestMachine();
+    for (let i = 0; i < 100; i++) member.put(`k${String(i)}`, "v".repeat(10_000));
+    const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+    const replica: Replica = { machine: member.machine, store: new MemoryStore(), storeFolder: "", confState };
+    flusher = new StoreFlusher(replica, clock, (error) => {
+      throw error;
+    });
+    views = new Pins();
+    source = new SnapshotSource({ replica, flusher, views, turns: new Turns(clock), clock, logger });
+  });
+
+  async function sendTo(isWanted: () => boolean): Promise<void> {
+    const taken = await source.takeForClient(newReader(), isWanted);
+    try {
+      await bytesOf(taken);
+    } finally {
+      await taken.release();
+    }
+  }
+
+  test("shows one moment, however much is written meanwhile, and the same at every attempt", async () => {
+    const taken = await source.take();
+    member.put("later", "value");
+    await flusher.flush();
+    const database = await bytesOf(taken);
+    expect([database.length, await keysIn(database)]).toEqual([taken.sizeBytes, 100]);
+    expect((await bytesOf(taken)).equals(database)).toBe(true);
+    await taken.release();
+    expect(views.count).toBe(0);
+  });
+
+  test("costs nothing more once its client has hung up: before, while it is laid out, and while it is sent", async () => {
+    let all = 0;
+    await sendTo(() => ++all > 0);
+    expect(all).toBeGreaterThan(8);
+    for (let looks = 0; looks < all; looks++) {
+      let left = looks;
+      const failure = await sendTo(() => left-- > 0).then(
+        () => "sent",
+        (error: unknown) => error,
+      );
+      expect([looks, failure]).toEqual([looks, new DomainError("canceled")]);
+      expect(views.count).toBe(0);
+    }
+  });
+
+  test("waits while as many as may are read by clients, and a follower's does not", async () => {
+    const running = await Promise.all(
+      Array.from({ length: MAX_CLIENT_SNAPSHOTS }, () => source.takeForClient(newReader(), wanted)),
+    );
+    let isTaken = false;
+    const next = source.takeForClient(newReader(), wanted).then((taken) => {
+      isTaken = true;
+      return taken;
+    });
+    await (await source.take()).release();
+    expect([isTaken, views.count]).toEqual([false, MAX_CLIENT_SNAPSHOTS]);
+    await running[0]?.release();
+    await (await next).release();
+    for (const taken of running.slice(1)) await taken.release();
+    await (await source.takeForClient(newReader(), wanted)).release();
+    expect(views.count).toBe(0);
+  });
+
+  test("does not outlive the greatest age of a view, however steadily it is read", async () => {
+    const taken = await source.take();
+    const pieces = taken.read()[Symbol.asyncIterator]();
+    await pieces.next();
+    clock.advance(11 * 60 * 1000);
+    await expect(pieces.next()).rejects.toThrow("canceled");
+    await taken.release();
+  });
+});

@@ -1,0 +1,126 @@
+import { expect, test } from "vitest";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { Compactor } from "../../../../server/replica/store/compactor.ts";
+import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
+import { Pins } from "../../../../server/replica/store/pins.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+
+const CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
+function machineAt(revision: number): TestMachine {
+  const made = new TestMachine();
+  for (let at = 2; at <= revision; at++) made.put("a", String(at));
+  return made;
+}
+
+function setUp() {
+  const clock = new ManualClock();
+  const failures: unknown[] = [];
+  const onFailure = (error: unknown): void => void failures.push(error);
+  const replica = { machine: machineAt(100).machine, store: new MemoryStore(), storeFolder: "", confState: CONF_STATE };
+  const [pins, views, turns] = [new Pins(), new Pins(), new Turns(clock)];
+  const flusher = new StoreFlusher(replica, clock, onFailure);
+  const hashing = new Hashing({ replica, flusher, pins, views, turns });
+  const logger = { info: () => undefined } as never;
+  const limits = { batchLimit: 1000, pauseMs: 1 };
+  const compactor = new Compactor({
+    replica,
+    flusher,
+    pins,
+    views,
+    hashing,
+    turns,
+    clock,
+    logger,
+    ...limits,
+    onFailure,
+  });
+  const runOn = async (): Promise<void> => {
+    for (let turn = 0; turn < 50; turn++) {
+      clock.advance(1);
+      await new Promise(setImmediate);
+    }
+  };
+  return { replica, pins, views, hashing, compactor, failures, runOn };
+}
+
+test("a compaction waits for the answer to the entry just before it, which takes its pin a moment later", async () => {
+  const { replica, pins, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  mvcc.scheduleCompaction(50);
+  compactor.start();
+  await Promise.resolve();
+  const unpin = pins.pin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(1);
+  unpin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(0);
+});
+
+test("a compaction that waits for a read is forgotten when a snapshot brings another state, compacted further", async () => {
+  const { replica, pins, compactor, failures, runOn } = setUp();
+  const unpin = pins.pin();
+  replica.machine.mvcc.scheduleCompaction(50);
+  compactor.start();
+  await new Promise(setImmediate);
+  const further = machineAt(200);
+  further.compact(80);
+  replica.machine = further.machine;
+  unpin();
+  await runOn();
+  expect(failures).toEqual([]);
+});
+
+test("whoever waits for a compaction does not wait for later ones", async () => {
+  const { replica, pins, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
+  compactor.start();
+  const left = compactor.finished(30).then(() => {
+    pins.pin();
+    return mvcc.compactionJobs.map(({ revision }) => revision);
+  });
+  await runOn();
+  expect(await left).toEqual([60]);
+});
+
+test("HashKV that waits for a queued compaction goes on when a snapshot overtakes the one before", async () => {
+  const { replica, hashing, compactor, runOn } = setUp();
+  const { mvcc } = replica.machine;
+  for (const revision of [30, 60]) mvcc.scheduleCompaction(revision);
+  const further = machineAt(200);
+  further.compact(80);
+  const deleteRows = mvcc.deleteRows.bind(mvcc);
+  mvcc.deleteRows = (rows) => {
+    deleteRows(rows);
+    queueMicrotask(() => queueMicrotask(() => (replica.machine = further.machine)));
+  };
+  compactor.start();
+  let answer: unknown;
+  hashing.hashKv(60).catch((error: unknown) => (answer = error));
+  await runOn();
+  expect(answer).toMatchObject({ fault: "compacted" });
+});
+
+test.each([
+  ["a few rows, it does not wait", 10, 0],
+  ["more than 16 MiB, it waits", 1_000_000, 1],
+])("when a compaction deletes %s for a snapshot that is being read", async (_, valueBytes, waitingJobs) => {
+  const { replica, views, compactor, runOn } = setUp();
+  const made = new TestMachine();
+  for (let at = 0; at < 20; at++) made.put("a", "v".repeat(valueBytes));
+  replica.machine = made.machine;
+  const { mvcc } = made.machine;
+  const unpin = views.pin();
+  mvcc.scheduleCompaction(mvcc.currentRevision);
+  compactor.start();
+  for (let round = 0; round < 5; round++) await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(waitingJobs);
+  unpin();
+  await runOn();
+  expect(mvcc.compactionJobs).toHaveLength(0);
+});

@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { DiskError } from "../../../../server/ports/disk-error.ts";
+import { Defragmenter } from "../../../../server/replica/store/defragmenter.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+import { TestMachine } from "../../../support/test-machine.ts";
+
+const CLOSED = new DiskError("compact", "store", new Error("the store is closed"));
+
+/** A defragmentation whose store fails, after something else has happened. */
+function failing(meanwhile: (parts: { replica: { store: object }; flusher: { isStopped: boolean } }) => void) {
+  const compact = async (): Promise<void> => {
+    meanwhile({ replica, flusher });
+    throw CLOSED;
+  };
+  const replica = { machine: new TestMachine().machine, store: { compact } };
+  const flusher = { flush: () => Promise.resolve(), isStopped: false };
+  return new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger } as never).run();
+}
+
+test("a snapshot that takes the store's place has done the work", async () => {
+  await expect(failing(({ replica }) => (replica.store = {}))).resolves.toBeUndefined();
+});
+
+test("a member that stops says so", async () => {
+  await expect(failing(({ flusher }) => (flusher.isStopped = true))).rejects.toMatchObject({ fault: "stopped" });
+});
+
+test("any other failure of the store is passed on", async () => {
+  await expect(failing(() => undefined)).rejects.toBe(CLOSED);
+});

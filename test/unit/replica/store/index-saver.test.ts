@@ -1,0 +1,194 @@
+import { expect, test } from "vitest";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { must } from "../../../../server/base/assert.ts";
+import { seededRandom, type Random } from "../../../../server/base/prng.ts";
+import { StateMachine } from "../../../../server/apply/state-machine.ts";
+import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import { loadStore } from "../../../../server/volume/load-store.ts";
+import { readSavedIndexHead, usableSavedIndex, type SavedIndexHead } from "../../../../server/volume/saved-index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { silentLogger } from "../../../support/peer-member.ts";
+import { MACHINE_OPTIONS, TestMachine } from "../../../support/test-machine.ts";
+
+const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+const LEASES = [5n, 6n];
+
+/** A member whose index is saved after so many records, over a store in memory. */
+function setUp(leastRecords: number) {
+  const member = new TestMachine();
+  const store = new MemoryStore();
+  const clock = new ManualClock();
+  const failures: unknown[] = [];
+  const onFailure = (error: unknown): void => void failures.push(error);
+  const replica = { machine: member.machine, store, storeFolder: "", confState };
+  const flusher = new StoreFlusher(replica, clock, onFailure);
+  const turns = new Turns(clock);
+  const saver = new IndexSaver({ replica, flusher, turns, clock, leastRecords, onFailure, logger: silentLogger });
+  return { member, store, clock, flusher, saver, failures };
+}
+
+/** All that a machine knows of its keys. */
+function contents({ mvcc, lessor, sizes }: StateMachine) {
+  const keys: unknown[] = [];
+  mvcc.index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
+    keys.push([history.key, history.versionsBetween(0, Infinity), lessor.leaseOf(history.key)]);
+  });
+  const { currentRevision, compactRevision, keyCount } = mvcc;
+  return { keys, keyCount, currentRevision, compactRevision, inUse: sizes.dbSizeInUse, dbSize: sizes.dbSize };
+}
+
+/** What a start would find now. */
+async function loaded(store: MemoryStore): Promise<StateMachine> {
+  const rows = await store.scan({ from: new Uint8Array(), to: undefined }).next(Infinity);
+  const copy = new MemoryStore();
+  await copy.write(
+    rows.map(([key, value]) => ({ key, value })),
+    { sync: true },
+  );
+  const machine = new StateMachine(MACHINE_OPTIONS);
+  await loadStore(copy, machine);
+  return machine;
+}
+
+function change(member: TestMachine, random: Random): void {
+  const key = `k${String(random.below(60))}`;
+  const kind = random.below(20);
+  if (kind < 13) member.put(key, "v".repeat(random.below(50)), [0n, ...LEASES][random.below(3)]);
+  else if (kind < 17) member.delete(key, random.below(4) === 0 ? "k5" : "");
+  else if (kind < 18) member.apply({ leaseRevoke: { ID: random.below(2) === 0 ? 5n : 6n } });
+  else if (kind < 19) for (const ID of LEASES) member.apply({ leaseGrant: { ID, TTL: 60n } });
+  else compact(member, 1 + random.below(member.machine.mvcc.currentRevision), random.below(3) > 0);
+}
+
+/** One that is not finished goes on with the next one, as after a restart. */
+function compact(member: TestMachine, revision: number, isFinished: boolean): void {
+  const { mvcc } = member.machine;
+  member.apply({ compaction: { revision: BigInt(revision) } });
+  for (const job of isFinished ? mvcc.compactionJobs : []) {
+    for (const rows of mvcc.compactionSlices(job)) mvcc.deleteRows(rows);
+    mvcc.finishCompaction(job);
+  }
+}
+
+test.each(Array.from({ length: 40 }, (_, seed) => seed))(
+  "a start from the saved index and what came after it finds what was there (seed %d)",
+  async (seed) => {
+    const random = seededRandom(seed);
+    const { member, store, clock, flusher, saver, failures } = setUp(20);
+    let starts = 0;
+    for (let step = 0; step < 400; step++) {
+      change(member, random);
+      saver.onApplied();
+      if (random.below(5) === 0) await new Promise(setImmediate);
+      if (random.below(10) === 0) clock.advance(20_000);
+      if (random.below(40) > 0) continue;
+      await flusher.flush();
+      expect(contents(await loaded(store)), `step ${String(step)}`).toEqual(contents(member.machine));
+      if (await usableSavedIndex(store)) starts++;
+    }
+    expect(failures).toEqual([]);
+    expect(starts).toBeGreaterThan(0);
+  },
+);
+
+type Setting = ReturnType<typeof setUp>;
+
+/** Lets the saver do what it wants to, and says what is saved then. */
+async function savedAfterRest({ store, clock, saver }: Setting): Promise<SavedIndexHead | undefined> {
+  saver.onApplied();
+  for (let turn = 0; turn < 5; turn++) {
+    clock.advance(3000);
+    await new Promise(setImmediate);
+  }
+  return readSavedIndexHead(store);
+}
+
+function putKeys({ member }: Setting, count: number, lease = 0n): void {
+  for (let i = 0; i < count; i++) member.put(`k${String(i)}`, "", lease);
+}
+
+test("new records are added to what is saved, a page for some of them", async () => {
+  const setting = setUp(100);
+  const saved = new Map<number, string>();
+  for (let i = 0; i < 200; i++) {
+    setting.member.put(`k${String(i)}`, "");
+    const head = await savedAfterRest(setting);
+    if (head) saved.set(head.revision, `${String(head.pages)} in place ${String(head.place)}`);
+  }
+  expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
+});
+
+test("a key that has left its lease on a later page is on none after a start", async () => {
+  const setting = setUp(100);
+  setting.member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
+  putKeys(setting, 100, 5n);
+  await savedAfterRest(setting);
+  putKeys(setting, 50);
+  expect(await savedAfterRest(setting)).toMatchObject({ pages: 2, place: 0 });
+  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
+});
+
+test("a start in the middle of a large revocation finds all keys on their lease, and the index is saved after it", async () => {
+  const setting = setUp(100);
+  const { member, store, flusher } = setting;
+  member.apply({ leaseGrant: { ID: 5n, TTL: 60n } });
+  putKeys(setting, 3000, 5n);
+  await flusher.flush();
+  const finish = member.applyHalf({ leaseRevoke: { ID: 5n } });
+  await savedAfterRest(setting);
+  expect((await loaded(store)).lessor.namesOf(5n)).toHaveLength(3000);
+  finish();
+  expect(await savedAfterRest(setting)).toBeDefined();
+  expect(contents(await loaded(store))).toEqual(contents(member.machine));
+});
+
+test("compactions that stay behind the saved index do not let it grow without end", async () => {
+  const setting = setUp(100);
+  let revision = 0;
+  for (let round = 0; round < 20; round++) {
+    if (revision > 0) compact(setting.member, revision, true);
+    putKeys(setting, 100);
+    const head = must(await savedAfterRest(setting));
+    expect(head.records).toBeLessThanOrEqual(300);
+    expect(head.revision).toBeGreaterThan(revision);
+    revision = head.revision;
+  }
+  expect(contents(await loaded(setting.store))).toEqual(contents(setting.member.machine));
+});
+
+test("it rests before it saves all again after a compaction, but not before it adds", async () => {
+  const setting = setUp(100);
+  const savedAtOnce = async (): Promise<number | undefined> => {
+    setting.saver.onApplied();
+    for (let turn = 0; turn < 5; turn++) {
+      setting.clock.advance(100);
+      await new Promise(setImmediate);
+    }
+    return (await readSavedIndexHead(setting.store))?.revision;
+  };
+  putKeys(setting, 100);
+  expect(await savedAtOnce()).toBe(101);
+  putKeys(setting, 50);
+  expect(await savedAtOnce()).toBe(151);
+  putKeys(setting, 50);
+  compact(setting.member, 201, true);
+  expect(await savedAtOnce()).toBe(151);
+  setting.clock.advance(10_000);
+  expect(await savedAtOnce()).toBe(201);
+});
+
+test("versions on pages that were compacted since do not count against the quota after a start", async () => {
+  const setting = setUp(100);
+  const { member, store, flusher } = setting;
+  putKeys(setting, 1000);
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 40; i++) member.put("hot", "v".repeat(10_000));
+    const head = must(await savedAfterRest(setting));
+    compact(member, head.revision, true);
+  }
+  await flusher.flush();
+  expect(await usableSavedIndex(store)).toMatchObject({ pages: 5 });
+  expect(contents(await loaded(store))).toEqual(contents(member.machine));
+});

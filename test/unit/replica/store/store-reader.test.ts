@@ -1,0 +1,104 @@
+import { expect, test, vi } from "vitest";
+import type { Fetching } from "../../../../server/mvcc/fetching.ts";
+import { AnswerRoom } from "../../../../server/replica/answer-room.ts";
+import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import type { Replica } from "../../../../server/volume/replica.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+
+const ROOM = new AnswerRoom({ answerRoomBytes: 1000, maxAnswerBytes: 1000 }, new ManualClock());
+
+function setUp() {
+  const unpin = vi.fn();
+  const reader = new StoreReader(
+    { machine: { mvcc: { compactRevision: 0 } } } as Replica,
+    { pin: () => unpin } as never,
+    new Turns(new ManualClock()),
+    ROOM,
+  );
+  return { reader, unpin };
+}
+
+function* slices(count: number, onSlice: (at: number) => void): Fetching<string> {
+  for (let at = 1; at <= count; at++) {
+    onSlice(at);
+    yield;
+  }
+  return "done";
+}
+
+test("a read is given up with whoever asked for it, and pins nothing any more", async () => {
+  const { reader, unpin } = setUp();
+  const asker = { isCancelled: false };
+  const seen: number[] = [];
+  const read = reader.run(
+    slices(100, (at) => {
+      seen.push(at);
+      asker.isCancelled = at === 3;
+    }),
+    asker,
+  );
+  await expect(read).rejects.toMatchObject({ fault: "canceled" });
+  expect(seen).toEqual([1, 2, 3]);
+  expect(unpin).toHaveBeenCalledOnce();
+});
+
+/** A client that has taken its answer once it is given up. */
+function takerThat(isBehind: boolean) {
+  const over = Promise.withResolvers<void>();
+  const onOver = (run: () => void): void => void over.promise.then(run);
+  return { host: "a", connection: {}, forms: 1, isBehind, onOver, giveUp: over.resolve };
+}
+
+test("a read for a client that is behind begins when there is room, whatever was compacted meanwhile; one that is done does not wait", async () => {
+  const replica = { machine: { mvcc: { compactRevision: 0 } } };
+  const room = new AnswerRoom({ answerRoomBytes: 1000, maxAnswerBytes: 1e9 }, new ManualClock());
+  const reader = new StoreReader(
+    replica as Replica,
+    { pin: () => vi.fn() } as never,
+    new Turns(new ManualClock()),
+    room,
+  );
+  const holder = takerThat(false);
+  void room.claim(holder, 1e6);
+  const seen: number[] = [];
+  const read = (): Fetching<string> => slices(1, (at) => seen.push(at));
+  const waiting = reader.run(read(), { isCancelled: false, taker: takerThat(true) });
+  expect(await reader.run(read(), { isCancelled: false, taker: takerThat(true), isDone: true })).toBe("done");
+  expect(seen).toEqual([1]);
+  replica.machine.mvcc.compactRevision = 7;
+  holder.giveUp();
+  expect(await waiting).toBe("done");
+});
+
+const storeOf = (name: string) => ({ getMany: () => Promise.resolve([Buffer.from(name)]) });
+
+test("a read goes on in the store that it began with, also if a snapshot replaces it", async () => {
+  const replica = { store: storeOf("old"), machine: { mvcc: { compactRevision: 0 } } };
+  const reader = new StoreReader(
+    replica as never,
+    { pin: () => () => undefined } as never,
+    new Turns(new ManualClock()),
+    ROOM,
+  );
+  const revision = { main: 2, sub: 0, isTombstone: false };
+  function* named(): Fetching<readonly string[]> {
+    const found: string[] = [];
+    for (let at = 0; at < 2; at++) found.push(...((yield [revision]) ?? []).map((row) => Buffer.from(row).toString()));
+    return found;
+  }
+  const read = reader.run(named());
+  replica.store = storeOf("new");
+  expect(await read).toEqual(["old", "old"]);
+});
+
+test("a read that is wanted, or that nobody can give up, is done to its end", async () => {
+  const { reader } = setUp();
+  expect(
+    await reader.run(
+      slices(5, () => undefined),
+      { isCancelled: false },
+    ),
+  ).toBe("done");
+  expect(await reader.run(slices(5, () => undefined))).toBe("done");
+});

@@ -1,0 +1,310 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MAX_READS, ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
+import type { Revision } from "../../../../server/base/ids.ts";
+import { Pins } from "../../../../server/replica/store/pins.ts";
+import type { Replica } from "../../../../server/volume/replica.ts";
+import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
+import { Turns } from "../../../../server/replica/turns.ts";
+import { Watchers, type WatchSink } from "../../../../server/replica/store/watchers.ts";
+import type { Event } from "../../../../server/proto/gen/kv_pb.js";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { bytes, TestMachine, text } from "../../../support/test-machine.ts";
+
+const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
+/** A sink that can be made to refuse. */
+class TestSink implements WatchSink {
+  readonly got: string[] = [];
+  compactedAt: Revision | undefined;
+  hasRoom = true;
+  readonly isReady = (): boolean => this.hasRoom;
+  accepts = Infinity;
+
+  readonly headers: Revision[] = [];
+
+  deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean {
+    this.headers.push(headerRevision);
+    this.got.push(`${String(revision)} ${events.map(({ kv }) => `${text(kv?.key)}=${text(kv?.value)}`).join(" ")}`);
+    if (--this.accepts > 0) return true;
+    this.hasRoom = false;
+    return false;
+  }
+
+  onCompacted(revision: Revision): void {
+    this.compactedAt = revision;
+  }
+}
+
+const rethrow = (error: unknown): never => {
+  throw error;
+};
+
+const turns = async (): Promise<void> => {
+  for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+};
+
+describe("watchers", () => {
+  let clock: ManualClock;
+  let source: TestMachine;
+  let replica: Replica;
+  let flusher: StoreFlusher;
+  let watchers: Watchers;
+
+  beforeEach(() => {
+    clock = new ManualClock();
+    source = new TestMachine();
+    replica = { machine: source.machine, store: new MemoryStore(), storeFolder: "", confState: EMPTY_CONF_STATE };
+    flusher = new StoreFlusher(replica, clock, rethrow);
+    watchers = new Watchers({ replica, flusher, pins: new Pins(), turns: new Turns(clock), clock, onFailure: rethrow });
+  });
+
+  const watch = (startRevision: Revision, sink: WatchSink) =>
+    watchers.add({ key: bytes("a"), rangeEnd: bytes("z"), noPut: false, noDelete: false }, startRevision, sink);
+
+  test("are told the present revision with history, and with what happens that of the event", async () => {
+    for (const value of ["1", "2", "3"]) source.put("a", value);
+    const sink = new TestSink();
+    watch(2, sink);
+    await turns();
+    source.put("a", "4");
+    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3", "5 a=4"]);
+    expect(sink.headers).toEqual([4, 4, 4, 5]);
+  });
+
+  test("that read slowly are given history piece by piece, and it is not read to its end for nobody", async () => {
+    const [rows, value] = [3000, "v".repeat(1000)];
+    for (let at = 0; at < rows; at++) source.put("a", value);
+    await flusher.flush();
+    let read = 0;
+    const { store } = replica;
+    const scan = store.scan.bind(store);
+    store.scan = (range) => {
+      const inner = scan(range);
+      const next = async (bytesMax: number) => {
+        const piece = await inner.next(bytesMax);
+        read += piece.length;
+        return piece;
+      };
+      return { next, close: () => inner.close(), rewind: () => inner.rewind() };
+    };
+    const sink = new TestSink();
+    watch(2, sink);
+    while (sink.got.length < rows) {
+      sink.accepts = 200;
+      sink.hasRoom = true;
+      clock.advance(100);
+      await turns();
+    }
+    expect(read).toBeLessThan(5 * rows);
+  });
+
+  test("get history from the store, then what is buffered, then what is applied, each once and in order", async () => {
+    source.put("a", "1");
+    source.put("b", "2");
+    await flusher.flush();
+    source.put("a", "3");
+    const sink = new TestSink();
+    const handle = watch(2, sink);
+    await turns();
+    expect(handle.isSynced).toBe(true);
+    source.put("b", "4");
+    expect(sink.got).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
+  });
+
+  test("read history again if the store is opened again under them", async () => {
+    for (const value of ["1", "2", "3"]) source.put("a", value);
+    const scan = replica.store.scan.bind(replica.store);
+    let cuts = 0;
+    replica.store.scan = (range) => {
+      const whole = scan(range);
+      return cuts++ === 0 ? { ...whole, next: () => Promise.reject(new ScanCutError()) } : whole;
+    };
+    const sink = new TestSink();
+    watch(2, sink);
+    await turns();
+    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
+    expect(cuts).toBe(2);
+  });
+
+  test("go on in another pass if that has been in vain too often", async () => {
+    source.put("a", "1");
+    const scan = replica.store.scan.bind(replica.store);
+    let cuts = 0;
+    replica.store.scan = (range) => {
+      const whole = scan(range);
+      return cuts++ < MAX_READS ? { ...whole, next: () => Promise.reject(new ScanCutError()) } : whole;
+    };
+    const sink = new TestSink();
+    watch(2, sink);
+    for (let i = 0; i < 20; i++) await turns();
+    clock.advance(100);
+    await turns();
+    expect(sink.got).toEqual(["2 a=1"]);
+  });
+
+  test("miss nothing if it refuses and is ready again before the pass has ended", async () => {
+    for (let i = 0; i < 6; i++) source.put("a", String(i));
+    const sink = new TestSink();
+    sink.accepts = 2;
+    const deliver = sink.deliver.bind(sink);
+    sink.deliver = (events, revision, headerRevision) => {
+      const takesMore = deliver(events, revision, headerRevision);
+      // Its reader takes everything in the next microtask, while the store is still being read.
+      if (!takesMore) queueMicrotask(() => Object.assign(sink, { hasRoom: true, accepts: 2 }));
+      return takesMore;
+    };
+    watch(2, sink);
+    await turns();
+    expect(sink.got).toEqual(["2 a=0", "3 a=1", "4 a=2", "5 a=3", "6 a=4", "7 a=5"]);
+  });
+
+  test("that have little to read do not wait for those who read all of history", async () => {
+    for (let i = 0; i < 1500; i++) source.put("a", String(i));
+    await flusher.flush();
+    const { store } = replica;
+    const scan = store.scan.bind(store);
+    const isLet = Promise.withResolvers<void>();
+    let scans = 0;
+    store.scan = (range) => {
+      const whole = scan(range);
+      return ++scans > 1 ? whole : { ...whole, next: (limit) => isLet.promise.then(() => whole.next(limit)) };
+    };
+    const [far, near] = [new TestSink(), new TestSink()];
+    watch(2, far);
+    await turns();
+    watch(1500, near);
+    await turns();
+    expect([far.got.length, near.got]).toEqual([0, ["1500 a=1498", "1501 a=1499"]]);
+    isLet.resolve();
+    while (far.got.length < 1500) await turns();
+  });
+
+  test("fall back to history when the sink is slow, and catch up when it is ready", async () => {
+    const sink = new TestSink();
+    const handle = watch(0, sink);
+    sink.accepts = 1;
+    source.put("a", "1");
+    source.put("a", "2");
+    source.put("a", "3");
+    expect(sink.got).toEqual(["2 a=1"]);
+    expect(handle.isSynced).toBe(false);
+    expect(watchers.behindCount).toBe(1);
+    await turns();
+    Object.assign(sink, { hasRoom: true, accepts: Infinity });
+    clock.advance(100);
+    await turns();
+    expect(sink.got).toEqual(["2 a=1", "3 a=2", "4 a=3"]);
+    expect(handle.isSynced).toBe(true);
+  });
+
+  test("keep the events of one transaction together", async () => {
+    source.apply({
+      txn: {
+        success: ["a", "b", "c"].map((key) => ({
+          request: { case: "requestPut", value: { key: bytes(key), value: bytes("1") } },
+        })),
+      },
+    });
+    const sink = new TestSink();
+    watch(1, sink);
+    await turns();
+    expect(sink.got).toEqual(["2 a=1 b=1 c=1"]);
+  });
+
+  test("get a revision of thousands of events once, in its place, and share it", async () => {
+    const sinks = [new TestSink(), new TestSink()];
+    const shared = new Set<readonly Event[]>();
+    const handles = sinks.map((sink) => {
+      sink.deliver = (events, revision) => {
+        sink.got.push(`${String(revision)} ${String(events.length)}`);
+        if (events.length > 1) shared.add(events);
+        return true;
+      };
+      return watch(0, sink);
+    });
+    const puts = Array.from({ length: 3000 }, (_, i) => ({ key: bytes(`b${String(i)}`), value: bytes("1") }));
+    source.put("a", "1");
+    source.apply({ txn: { success: puts.map((value) => ({ request: { case: "requestPut", value } })) } });
+    source.put("a", "2");
+    expect(handles.map(({ isSynced }) => isSynced)).toEqual([false, false]);
+    await turns();
+    source.put("a", "3");
+    for (const { got } of sinks) expect(got).toEqual(["2 1", "3 3000", "4 1", "5 1"]);
+    expect(shared.size).toBe(1);
+    expect(handles.map(({ isSynced }) => isSynced)).toEqual([true, true]);
+  });
+
+  test("that kept pace get a revision of thousands of events also if it is compacted before they have read it", async () => {
+    for (let i = 0; i < 1500; i++) source.put(`k${String(i)}`, "1");
+    const [quick, slow] = [new TestSink(), new TestSink()];
+    watch(0, quick);
+    watch(0, slow);
+    await turns();
+    slow.hasRoom = false;
+    source.delete("k", "l");
+    source.put("b", "1");
+    source.apply({ compaction: { revision: BigInt(source.machine.mvcc.currentRevision), physical: false } });
+    await turns();
+    expect(quick.got.map((line) => line.split(" ").length - 1)).toEqual([1500, 1]);
+    expect(quick.compactedAt).toBeUndefined();
+    slow.hasRoom = true;
+    clock.advance(100);
+    await turns();
+    expect([slow.got, slow.compactedAt]).toEqual([[], 1503]);
+  });
+
+  test("are told when their history is compacted, and are no more", async () => {
+    for (let i = 0; i < 5; i++) source.put("a", String(i));
+    source.apply({ compaction: { revision: 4n } });
+    const sink = new TestSink();
+    watch(3, sink);
+    await turns();
+    expect(sink.compactedAt).toBe(4);
+    expect(watchers.watcherCount).toBe(0);
+  });
+
+  test("that wait for the future get nothing from before it", async () => {
+    const sink = new TestSink();
+    const handle = watch(4, sink);
+    for (let i = 0; i < 4; i++) source.put("a", String(i));
+    await turns();
+    expect(sink.got).toEqual(["4 a=2", "5 a=3"]);
+    expect(handle.isSynced).toBe(true);
+  });
+
+  test("that are removed while they are given history stay removed", async () => {
+    source.put("a", "1");
+    source.put("a", "2");
+    const sink = new TestSink();
+    const handle = watch(1, sink);
+    sink.deliver = (events, revision) => {
+      handle.remove();
+      sink.got.push(String(revision));
+      return events.length > 0;
+    };
+    await turns();
+    source.put("a", "3");
+    expect(watchers.watcherCount).toBe(0);
+    expect(sink.got).not.toContain("4");
+  });
+
+  test("that have seen everything are not told of a compaction in a snapshot that replaces the state", async () => {
+    source.put("a", "1");
+    const sink = new TestSink();
+    watch(0, sink);
+    for (let i = 0; i < 5; i++) source.put("z", "not watched");
+    const previousRevision = source.machine.mvcc.currentRevision;
+    const successor = new TestMachine();
+    successor.put("a", "1");
+    for (let i = 0; i < 5; i++) successor.put("z", "not watched");
+    successor.put("a", "2");
+    successor.apply({ compaction: { revision: 6n } });
+    replica.machine = successor.machine;
+    replica.store = new MemoryStore();
+    watchers.onReplicaReplaced(previousRevision);
+    await turns();
+    expect(sink.compactedAt).toBeUndefined();
+    expect(sink.got).toEqual(["8 a=2"]);
+  });
+});
