@@ -17,7 +17,7 @@ import { anotherBackup, expectationOf, missing } from "./verify-backup.ts";
 /** The snapshot and the data made of it lie side by side for a while. */
 const COPIES = 2;
 /** The log's first segment is prepared at its full size, and LevelDB needs room to turn in. */
-const SPARE_BYTES = 160 * 1024 * 1024;
+const RESERVED_BYTES = 160 * 1024 * 1024;
 
 export interface RestoreFetchOptions {
   /** The store is not opened for a volume in which there is nothing to do. */
@@ -84,7 +84,7 @@ async function checkSpace(
 ): Promise<void> {
   let existing = folder;
   while (!(await world.disk.exists(existing))) existing = join(existing, "..");
-  const [free, needed] = [await world.freeBytes(existing), COPIES * size + SPARE_BYTES];
+  const [free, needed] = [await world.freeBytes(existing), COPIES * size + RESERVED_BYTES];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
   throw new JobError("NoSpace", `no room to restore: ${sizes}; make spec.storage.size of the new cluster larger`);

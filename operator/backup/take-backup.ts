@@ -22,7 +22,7 @@ import { readBack } from "./verify-backup.ts";
 import type { FetchedSnapshot } from "./volume-snapshot.ts";
 
 /** What a pod's disk must have beyond the snapshot itself. */
-const SPARE_BYTES = 64 * 1024 * 1024;
+const RESERVED_BYTES = 64 * 1024 * 1024;
 
 export interface TakeBackupOptions {
   readonly place: BackupPlace;
@@ -140,7 +140,7 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
   for (const source of sources) {
     // Its encrypted form lies beside it for a while.
     const bytes = keyFile === undefined ? source.dbSize : 2 * source.dbSize;
-    await requireRoom(world, workFolder, bytes + SPARE_BYTES, "for the snapshot in the pod");
+    await requireRoom(world, workFolder, bytes + RESERVED_BYTES, "for the snapshot in the pod");
     const startedAt = world.now();
     world.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
     let spooled: SpooledFile | undefined;

@@ -10,7 +10,7 @@ import { requireRoom } from "./require-room.ts";
 import { storedManifest } from "./stored-manifest.ts";
 
 /** What a pod's disk must have beyond the snapshot itself. */
-const SPARE_BYTES = 16 * 1024 * 1024;
+const RESERVED_BYTES = 16 * 1024 * 1024;
 
 export interface VerifyBackupOptions {
   readonly store: ObjectStore;
@@ -86,7 +86,7 @@ export async function readBack(options: ReadBack): Promise<CheckedSnapshot> {
   if (!object) throw missing(store, key);
   // An encrypted one and what is in it lie side by side for a while.
   const copies = expected.encryptedFor === undefined ? 1 : 2;
-  await requireRoom(world, join(path, ".."), copies * object.size + SPARE_BYTES, `to read ${key} back`);
+  await requireRoom(world, join(path, ".."), copies * object.size + RESERVED_BYTES, `to read ${key} back`);
   world.log(`reading ${key} back, ${String(object.size)} bytes`);
   try {
     const name = `${key} in ${store.description}`;

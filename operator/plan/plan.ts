@@ -8,19 +8,19 @@ import { hibernation } from "./cluster/lifecycle/hibernation.ts";
 import { join } from "./cluster/membership/join.ts";
 import { learner } from "./cluster/membership/learner.ts";
 import { leave } from "./cluster/membership/leave.ts";
-import { hold, objectsFirst } from "./cluster/objects.ts";
+import { addFinalizer, objectsFirst } from "./cluster/objects.ts";
 import type { Observation } from "./cluster/observation.ts";
 import { pause } from "./cluster/lifecycle/pause.ts";
 import { type Quorate, hasQuorum } from "./cluster/quorum.ts";
 import { quorumLost } from "./cluster/membership/quorum-lost.ts";
-import { orWait, unlessHeldBack } from "./cluster/refusal-backoff.ts";
+import { orWait, unlessBackingOff } from "./cluster/refusal-backoff.ts";
 import { recover } from "./cluster/lifecycle/recover.ts";
 import { repair } from "./cluster/membership/repair.ts";
 import { replaceData } from "./cluster/lifecycle/replace-data.ts";
 import { grow, shrink } from "./cluster/membership/replicas.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
-import { othersChanges, strangers } from "./cluster/membership/foreign-members.ts";
-import { verdict } from "./cluster/steady-state.ts";
+import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-members.ts";
+import { steadyState } from "./cluster/steady-state.ts";
 
 /**
  * What the operator does next: exactly one step. Nothing is remembered but what the observation says was latched, so
@@ -31,7 +31,7 @@ export function plan(observation: Observation): Decision {
   const decision =
     deletion(observation) ??
     pause(observation) ??
-    hold(observation) ??
+    addFinalizer(observation) ??
     adoptObjects(observation) ??
     objectsFirst(observation, course(observation));
   return orWait(observation, decision);
@@ -56,17 +56,17 @@ function life(observation: Observation): Decision {
 /** What is begun is ended first; what is broken is mended next; only then the wanted size and template count. */
 function planWithQuorum(observation: Quorate): Decision {
   return (
-    othersChanges(observation) ??
-    unlessHeldBack(observation, grow(observation)) ??
+    foreignChanges(observation) ??
+    unlessBackingOff(observation, grow(observation)) ??
     learner(observation) ??
     repair(observation) ??
-    strangers(observation) ??
-    unlessHeldBack(observation, shrink(observation)) ??
+    foreignMembers(observation) ??
+    unlessBackingOff(observation, shrink(observation)) ??
     join(observation) ??
     leave(observation) ??
     authenticationOff(observation) ??
     rollout(observation) ??
     authenticationOn(observation) ??
-    verdict(observation)
+    steadyState(observation)
   );
 }

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { observeBugs } from "../api/telemetry/bug-metrics.ts";
+import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { callMetrics } from "../observability/call-metrics.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
@@ -50,7 +50,7 @@ async function start(flags: FlagValues): Promise<void> {
   const upstream = await upstreamOf(flags, tls, logger);
   const metrics = prometheusMetrics();
   observeEventLoopDelay(metrics);
-  observeBugs(guard, metrics);
+  registerBugMetrics(guard, metrics);
   const proxy = await proxyOf(flags, upstream, { logger, metrics });
   const grpc = grpcServer(flags, proxy.methods, { logger, metrics, guard });
   const self = selfOf(flags, serverTls?.self);

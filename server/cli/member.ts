@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { KVORUM_VERSION } from "../base/versions.ts";
-import { observeBugs } from "../api/telemetry/bug-metrics.ts";
+import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
@@ -126,7 +126,7 @@ async function superviseMember(
   });
   try {
     const metrics = prometheusMetrics();
-    observeBugs(guard, metrics);
+    registerBugMetrics(guard, metrics);
     observeEventLoopDelay(metrics);
     const clientPort = new ClientPort(config, logger, guard);
     const { clientServer, clientFiles, peer } = await tlsOf(config, logger);

@@ -20,8 +20,8 @@ import { entryOfConfChange } from "../raft/conf-change.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Wal } from "../wal/wal.ts";
-import { Abstention } from "./election-hold.ts";
-import { Awareness } from "./pause-detector.ts";
+import { ElectionHold } from "./election-hold.ts";
+import { PauseDetector } from "./pause-detector.ts";
 import { ClusterContact } from "./cluster-contact.ts";
 import { FirstElection } from "./first-election.ts";
 import { HeartbeatPace } from "./heartbeat-pace.ts";
@@ -62,9 +62,9 @@ export class Consensus implements Log {
   readonly #log: MemoryStorage;
   readonly #members: KnownMembers;
   readonly #contact: ClusterContact;
-  readonly #awareness: Awareness;
+  readonly #pauseDetector: PauseDetector;
   readonly #removals: RemovalClaims;
-  readonly #abstention: Abstention;
+  readonly #electionHold: ElectionHold;
   readonly #rollback: RollbackGuard;
   readonly #network: Network;
   readonly #leaving: LeavingLeader;
@@ -97,7 +97,7 @@ export class Consensus implements Log {
         this.readIndex(context);
       },
     });
-    this.#awareness = this.#makeAwareness();
+    this.#pauseDetector = this.#makePauseDetector();
     this.#leaving = new LeavingLeader(this.#raft);
     this.#stuckDisk = new StuckDisk({
       electionTicks: options.electionTicks,
@@ -120,7 +120,7 @@ export class Consensus implements Log {
       },
     });
     this.#removals = this.#makeRemovals();
-    this.#abstention = new Abstention({
+    this.#electionHold = new ElectionHold({
       clock,
       logger,
       past: options.pastRemoval,
@@ -188,7 +188,7 @@ export class Consensus implements Log {
         isHeard: this.#network.isHeard(id),
       });
     }
-    return { isCurrent: this.#awareness.isCurrent, members };
+    return { isCurrent: this.#pauseDetector.isCurrent, members };
   }
 
   addMember(member: PeerAddress): void {
@@ -216,7 +216,7 @@ export class Consensus implements Log {
 
   async stop(): Promise<void> {
     this.#ticker.cancel();
-    this.#awareness.stop();
+    this.#pauseDetector.stop();
     this.#contact.stop();
     await this.#network.close();
     await this.#loop.stop();
@@ -234,8 +234,8 @@ export class Consensus implements Log {
   }
 
   readonly #tick = (): void => {
-    this.#awareness.look();
-    this.#abstention.look();
+    this.#pauseDetector.look();
+    this.#electionHold.look();
     this.#rollback.look();
     this.#stuckDisk.tick();
     this.#stuckState.tick(this.#options.client.beats);
@@ -254,12 +254,12 @@ export class Consensus implements Log {
   };
 
   get #mayCampaign(): boolean {
-    return !this.#removals.isInDoubt && !this.#abstention.isOn && this.#rollback.mayCampaign;
+    return !this.#removals.isInDoubt && !this.#electionHold.isOn && this.#rollback.mayCampaign;
   }
 
-  #makeAwareness(): Awareness {
+  #makePauseDetector(): PauseDetector {
     const { clock, tickMs } = this.#options;
-    return new Awareness({
+    return new PauseDetector({
       clock,
       tickMs,
       hearCluster: () => this.#contact.hear(),
@@ -284,7 +284,7 @@ export class Consensus implements Log {
       hasHadLeader: () => this.#hasHadLeader,
       refuted: refutedClaimants,
       onRemoved: (claimants) => {
-        this.#abstention.end();
+        this.#electionHold.end();
         client.onRemoved(claimants);
       },
       onDisputed: (dispute) => {
@@ -303,9 +303,9 @@ export class Consensus implements Log {
       onFailure,
       raft: this.#raft,
       members: this.#members,
-      awareness: this.#awareness,
+      pauseDetector: this.#pauseDetector,
       removals: this.#removals,
-      abstention: this.#abstention,
+      electionHold: this.#electionHold,
       rollback: this.#rollback,
       otherData: new OtherData({
         logger,
@@ -313,7 +313,7 @@ export class Consensus implements Log {
         raft: this.#raft,
         mayBeOutlived: this.#options.isFresh || this.#options.pastRemoval !== undefined,
         onOutlived: (by) => {
-          this.#abstention.end();
+          this.#electionHold.end();
           client.onOutlived(by);
         },
       }),
@@ -356,7 +356,7 @@ export class Consensus implements Log {
         tallies.lateHeartbeats++;
       }),
       stuckDisk: this.#stuckDisk,
-      isCurrent: () => this.#awareness.isCurrent,
+      isCurrent: () => this.#pauseDetector.isCurrent,
       onReadState: (context, index) => {
         if (!this.#contact.onReadState(context, index)) client.onReadState(context, index);
       },
@@ -374,7 +374,7 @@ export class Consensus implements Log {
 
   #onSoftState(leader: NodeId, isLeader: boolean): void {
     // A new leader learns from its first commit what its predecessors have committed.
-    if (isLeader && !this.#isLeader) this.#awareness.doubt();
+    if (isLeader && !this.#isLeader) this.#pauseDetector.doubt();
     if (leader !== this.#leader && leader !== NO_NODE) this.#contact.onLeaderChanged();
     this.#leader = leader;
     this.#isLeader = isLeader;

@@ -11,7 +11,7 @@ const FIRST_REMINDER_MS = 5000;
 /** By these somebody becomes leader with this member's help. */
 const OF_ELECTIONS: ReadonlySet<MessageType> = new Set([MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]);
 
-export interface AbstentionOptions {
+export interface ElectionHoldOptions {
   /** What the last process was told, if it left a mark (`volume/removal-mark`). */
   readonly past: PastRemoval | undefined;
   readonly clock: Clock;
@@ -26,13 +26,13 @@ export interface AbstentionOptions {
  * counts as before. That they talk to it means nothing: they may not have come to the removals in their logs yet, or have an older copy of
  * their disks. It is no loss either, for who was removed is never taken back under its id, and a cluster that has it elects without it.
  */
-export class Abstention {
-  readonly #options: AbstentionOptions;
+export class ElectionHold {
+  readonly #options: ElectionHoldOptions;
   #past: PastRemoval | undefined;
   #isEnding = false;
   #remindMs: number;
 
-  constructor(options: AbstentionOptions) {
+  constructor(options: ElectionHoldOptions) {
     this.#options = options;
     this.#past = options.past;
     this.#remindMs = options.clock.monotonicMs() + FIRST_REMINDER_MS;

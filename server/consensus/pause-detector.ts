@@ -6,7 +6,7 @@ const STANDSTILL_TICKS = 3;
 /** How soon the cluster is asked again. */
 const RETRY_MS = 10;
 
-export interface AwarenessOptions {
+export interface PauseDetectorOptions {
   readonly clock: Clock;
   readonly tickMs: number;
   /** Resolves when a quorum has confirmed who leads, and this member has applied what was committed by then. */
@@ -23,8 +23,8 @@ export interface AwarenessOptions {
  * know either what its predecessors have committed. Whatever acts because something is due asks here first: it has to wait
  * until this member has heard from the cluster since.
  */
-export class Awareness {
-  readonly #options: AwarenessOptions;
+export class PauseDetector {
+  readonly #options: PauseDetectorOptions;
   #lookedMs: number;
   #lookedUnixMs: number;
   #suspendedMs: number;
@@ -35,7 +35,7 @@ export class Awareness {
   #doubts = 0;
   #isStopped = false;
 
-  constructor(options: AwarenessOptions) {
+  constructor(options: PauseDetectorOptions) {
     this.#options = options;
     this.#lookedMs = options.clock.monotonicMs();
     this.#lookedUnixMs = options.clock.unixMs();

@@ -6,8 +6,8 @@ import { pause } from "../ports/pause.ts";
 import type { PeerHandlers } from "../ports/peer-handlers.ts";
 import { MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
-import type { Abstention } from "./election-hold.ts";
-import type { Awareness } from "./pause-detector.ts";
+import type { ElectionHold } from "./election-hold.ts";
+import type { PauseDetector } from "./pause-detector.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
 import type { KnownMembers } from "./known-members.ts";
 import type { OtherData } from "./other-data.ts";
@@ -27,11 +27,11 @@ export interface PeerMessagesOptions {
   readonly clock: Clock;
   readonly raft: RawNode;
   readonly members: KnownMembers;
-  readonly awareness: Pick<Awareness, "look" | "stoodMs">;
+  readonly pauseDetector: Pick<PauseDetector, "look" | "stoodMs">;
   readonly electionTimeoutMs: number;
   readonly client: LogClient;
   readonly removals: RemovalClaims;
-  readonly abstention: Abstention;
+  readonly electionHold: ElectionHold;
   readonly rollback: RollbackGuard;
   readonly otherData: OtherData;
   /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
@@ -45,7 +45,7 @@ export interface PeerMessagesOptions {
 
 /** What this member does with that which its peers send: raft gets the messages, the state's side the questions. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
-  const { selfId, clusterId, clock, raft, members, awareness, client, removals, rollback, canPropose, onStepped } =
+  const { selfId, clusterId, clock, raft, members, pauseDetector, client, removals, rollback, canPropose, onStepped } =
     options;
   const proposals = new ForwardedProposals({
     clock,
@@ -55,7 +55,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       const { role, term } = raft.basicStatus();
       return role === "leader" ? term : undefined;
     },
-    mayBeReplaced: () => awareness.stoodMs >= options.electionTimeoutMs,
+    mayBeReplaced: () => pauseDetector.stoodMs >= options.electionTimeoutMs,
     maxWaitMs: 1.5 * options.electionTimeoutMs,
   });
   return {
@@ -64,11 +64,11 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     clusterId,
     comparison: rollback,
     look: () => {
-      awareness.look();
+      pauseDetector.look();
     },
     onMessage(message) {
       // A removed member may still send; it must not disturb those who stay.
-      if (members.isRemoved(message.from) || options.abstention.refuses(message.type) || rollback.refuses(message))
+      if (members.isRemoved(message.from) || options.electionHold.refuses(message.type) || rollback.refuses(message))
         return;
       if (message.type === MessageType.Prop) {
         takeProposal(options, proposals, message);
@@ -112,8 +112,8 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
  * of them there is a new leader for sure, unless everybody stood still and nobody waits any more.
  */
 function takeProposal(options: PeerMessagesOptions, proposals: ForwardedProposals, message: Message): void {
-  const { awareness, raft, electionTimeoutMs } = options;
-  const { stoodMs } = awareness;
+  const { pauseDetector, raft, electionTimeoutMs } = options;
+  const { stoodMs } = pauseDetector;
   if (stoodMs < electionTimeoutMs) proposals.take(message);
   else if (stoodMs < 2 * electionTimeoutMs && raft.basicStatus().role === "leader") proposals.takeInOffice(message);
 }

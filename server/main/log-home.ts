@@ -1,4 +1,4 @@
-import type { SpareRoom } from "../host/disk/reserved-space.ts";
+import type { ReservedSpace } from "../host/disk/reserved-space.ts";
 import type { LogParts } from "../node/node-options.ts";
 import type { Log, LogStart } from "../ports/log.ts";
 import type { SmallAnswer } from "./pod/small-http.ts";
@@ -28,7 +28,7 @@ export interface LogHome {
   /** Answers the operator on the peer port from now on, and peers while there is no log; without it nobody is answered until then. */
   serve(answer: SmallAnswer): void;
   /** Of the spare room a log takes what it needs on a full disk. */
-  prepare(settings: PeerSettings, spare: Pick<SpareRoom, "release">): Promise<OpenLog>;
+  prepare(settings: PeerSettings, spare: Pick<ReservedSpace, "release">): Promise<OpenLog>;
   /** Cuts the connections of peers. */
   stop(): void;
 }

@@ -3,7 +3,7 @@ import { LogTallies } from "../consensus/log-tallies.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
-import { sparedDisk } from "../host/disk/reserved-space.ts";
+import { diskWithReserve } from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { threadMetrics } from "../observability/prometheus-metrics.ts";
 import type { Log } from "../ports/log.ts";
@@ -12,7 +12,7 @@ import { Link } from "../threads/link.ts";
 import { unpackEntries } from "../threads/packed.ts";
 import { SharedBoard } from "../threads/shared-board.ts";
 import { Wal } from "../wal/wal.ts";
-import { LogHost } from "./listeners/peer-server.ts";
+import { PeerServer } from "./listeners/peer-server.ts";
 import { enterThread } from "./member-thread.ts";
 import { portChannel } from "./port-channel.ts";
 import type { OpenedLog, ProcessCalls, ThreadCalls, ThreadSetup } from "./thread-calls.ts";
@@ -26,7 +26,7 @@ const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + offse
 
 const { logger, onFatal, guard } = enterThread(config.logLevel);
 const metrics = threadMetrics();
-const host = new LogHost({ config, tls, logger, guard, metrics, clock, onFatal });
+const host = new PeerServer({ config, tls, logger, guard, metrics, clock, onFatal });
 
 const calls: ThreadCalls = {
   listen: () => host.listen(),
@@ -46,7 +46,7 @@ const link = new Link<ThreadCalls, ProcessCalls>(portChannel(port), clock, calls
 
 async function open({ start, entries, wal: handover, settings, port: statePort, ...shared }: OpenedLog): Promise<void> {
   const tallies = new LogTallies(shared.tallies);
-  const spared = sparedDisk(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, {
+  const spared = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, {
     release: () => link.ask("releaseSpare"),
   });
   const wal = await Wal.takeOver(measuredDisk(spared, handover.folder, tallies), handover);

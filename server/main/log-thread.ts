@@ -3,7 +3,7 @@ import { must } from "../base/assert.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
-import type { SpareRoom } from "../host/disk/reserved-space.ts";
+import type { ReservedSpace } from "../host/disk/reserved-space.ts";
 import type { Log, LogStart } from "../ports/log.ts";
 import type { LogParts } from "../node/node-options.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
@@ -28,7 +28,7 @@ export interface LogThreadOptions extends ThreadOwner {
 export class LogThread implements LogHome {
   readonly #options: LogThreadOptions;
   readonly #link: Link<ProcessCalls, ThreadCalls>;
-  #spare: Pick<SpareRoom, "release"> | undefined;
+  #spare: Pick<ReservedSpace, "release"> | undefined;
   #answer: SmallAnswer | undefined;
 
   constructor(options: LogThreadOptions) {
@@ -64,7 +64,7 @@ export class LogThread implements LogHome {
     this.#link.tell("serve", []);
   }
 
-  async prepare(settings: PeerSettings, spare: Pick<SpareRoom, "release">): Promise<OpenLog> {
+  async prepare(settings: PeerSettings, spare: Pick<ReservedSpace, "release">): Promise<OpenLog> {
     this.#spare = spare;
     return (start, parts) => this.#open(start, parts, settings);
   }

@@ -4,7 +4,7 @@ import type { ProcessGuard } from "../host/process-guard.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { LogHome } from "./log-home.ts";
-import { LogHost } from "./listeners/peer-server.ts";
+import { PeerServer } from "./listeners/peer-server.ts";
 import { LogThread } from "./log-thread.ts";
 import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
 
@@ -21,5 +21,5 @@ export interface LogHomeOptions {
 export function makeLogHome(options: LogHomeOptions): LogHome {
   return options.config.featureGates.ConsensusThread
     ? new LogThread(options)
-    : new LogHost({ ...options, clock: memberClock });
+    : new PeerServer({ ...options, clock: memberClock });
 }

@@ -1,5 +1,5 @@
 import { observeNode } from "../api/telemetry/node-metrics.ts";
-import { observeBugs } from "../api/telemetry/bug-metrics.ts";
+import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
@@ -33,7 +33,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     // First, because --auto-tls writes its certificates into the data dir.
     await refuseForeignData(nodeDisk, dataFolderOf(config));
     const metrics = prometheusMetrics();
-    observeBugs(guard, metrics);
+    registerBugMetrics(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);
     const { clientServer, clientFiles, peer: peerTls } = await tlsOf(config, logger);
     const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });

@@ -9,7 +9,7 @@ import { memberClock, nodeClock } from "../host/node-clock.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { watchFolders } from "../host/disk/folder-watch.ts";
-import { sparedDisk, SpareRoom, yieldSpareRoom } from "../host/disk/reserved-space.ts";
+import { diskWithReserve, ReservedSpace, releaseReservedSpace } from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../volume/bootstrap.ts";
 import { dataFolder, type DataFolder } from "../volume/data-folder.ts";
@@ -76,8 +76,8 @@ export async function startMember({
   const { cluster, ...rest } = nodeConfig(config);
   const tallies = talliesOf(config, logger);
   const localAddress = localAddressOf(config, logger);
-  const spare = new SpareRoom(nodeDisk, given.walDir ? [folder.member, folder.wal] : [folder.member], logger);
-  const disk = sparedDisk(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, spare);
+  const spare = new ReservedSpace(nodeDisk, given.walDir ? [folder.member, folder.wal] : [folder.member], logger);
+  const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, spare);
   const tls = withServerName(peerClientTls(peerTls, logger), serverName);
   const dialTimeoutMs = DIAL_MS + given.electionTimeoutMs;
   const callClient = new PeerClient({ tls, security: peerTls.security, localAddress, clock, dialTimeoutMs });
@@ -136,7 +136,7 @@ export function dataFolderOf({ dataDir, walDir }: Config): DataFolder {
  */
 export async function lockFolder(folder: string, logger: Logger): Promise<DiskLock> {
   const take = (): Promise<DiskLock> => nodeDisk.lock(join(folder, "lock"));
-  const yieldRoom = (): Promise<void> => yieldSpareRoom(nodeDisk, [join(folder, "member"), folder], logger);
+  const yieldRoom = (): Promise<void> => releaseReservedSpace(nodeDisk, [join(folder, "member"), folder], logger);
   const lock = await take().catch(async (error: unknown) => {
     // Only who has got hold of the lock comes to learn that there is no room for it.
     if (!(error instanceof DiskError && error.isFull)) throw error;

@@ -9,9 +9,9 @@ import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
 import { operationName } from "../replica/operation-durations.ts";
 import { AutoCompactor } from "../replica/store/auto-compactor.ts";
-import { Awareness } from "../consensus/pause-detector.ts";
+import { PauseDetector } from "../consensus/pause-detector.ts";
 import { CorruptionCheck } from "../replica/integrity/corruption-check.ts";
-import { EntryJury } from "../replica/integrity/apply-failure-check.ts";
+import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
 import { FactReactions } from "../replica/fact-reactions.ts";
 import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
 import { Leadership } from "../replica/leadership.ts";
@@ -21,7 +21,7 @@ import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
 import { Node } from "./node.ts";
 import type { NodeConfig, NodeWorld } from "./node-options.ts";
-import { OtherDataError } from "../replica/integrity/diverged-history-error.ts";
+import { DivergedHistoryError } from "../replica/integrity/diverged-history-error.ts";
 import { peerQuestions } from "../replica/peer-questions.ts";
 import type { Asker } from "../replica/proposals.ts";
 import { encodeCommand, type Command } from "../replica/command.ts";
@@ -43,10 +43,10 @@ export class NodeRuntime {
   readonly #recovered: Recovered;
   readonly #calls: PeerCalls;
   readonly #state: StateParts;
-  readonly #awareness: Awareness;
+  readonly #pauseDetector: PauseDetector;
   readonly #leadership: Leadership;
   readonly #requests: RequestParts;
-  readonly #jury: EntryJury;
+  readonly #failureCheck: ApplyFailureCheck;
   readonly #applyQueue: ApplyQueue;
   readonly #log: Log;
   readonly #reactions: FactReactions;
@@ -67,11 +67,11 @@ export class NodeRuntime {
     this.#recovered = recovered;
     this.#calls = world.callsFrom(recovered.clusterId);
     this.#state = makeStateParts(config, world, recovered, machine, () => this.#log);
-    this.#awareness = this.#makeAwareness();
-    const leadership = new Leadership(this.#awareness);
+    this.#pauseDetector = this.#makePauseDetector();
+    const leadership = new Leadership(this.#pauseDetector);
     this.#leadership = leadership;
     this.#requests = this.#makeRequests();
-    this.#jury = this.#makeJury();
+    this.#failureCheck = this.#makeFailureCheck();
     this.#applyQueue = this.#makeApplyQueue();
     this.#log = this.#openLog();
     const { selfId, clusterId, replica } = recovered;
@@ -177,11 +177,11 @@ export class NodeRuntime {
   readonly #propose = (command: Command, caller?: Caller, asker?: Asker) =>
     this.#requests.proposals.propose((id) => encodeCommand(command, id, caller), asker, operationName(command));
   readonly #tick = (): void => {
-    this.#awareness.look();
+    this.#pauseDetector.look();
   };
 
-  #makeAwareness(): Awareness {
-    return new Awareness({
+  #makePauseDetector(): PauseDetector {
+    return new PauseDetector({
       clock: this.#world.clock,
       tickMs: this.#config.tickMs,
       hearCluster: () => this.#requests.readGate.pass(),
@@ -208,11 +208,11 @@ export class NodeRuntime {
     });
   }
 
-  #makeJury(): EntryJury {
+  #makeFailureCheck(): ApplyFailureCheck {
     const { selfId, replica } = this.#recovered;
     const { clock, logger, onFatal: onFailure } = this.#world;
     const { flusher } = this.#state;
-    return new EntryJury({ selfId, replica, flusher, clock, logger, onFailure, calls: this.#calls });
+    return new ApplyFailureCheck({ selfId, replica, flusher, clock, logger, onFailure, calls: this.#calls });
   }
 
   #makeApplyQueue(): ApplyQueue {
@@ -235,7 +235,7 @@ export class NodeRuntime {
         localSnapshotter.onApplied();
         indexSaver.onApplied();
       },
-      onEntryFailed: (index, cause) => this.#jury.passOver(index, cause),
+      onEntryFailed: (index, cause) => this.#failureCheck.passOver(index, cause),
       onFailure: this.#world.onFatal,
     });
   }
@@ -293,7 +293,7 @@ export class NodeRuntime {
       questions: peerQuestions({
         replica,
         founders: peers,
-        jury: this.#jury,
+        failureCheck: this.#failureCheck,
         hashing: this.#state.hashing,
         leases: () => this.#leases,
         changes: () => this.#changes,
@@ -309,7 +309,7 @@ export class NodeRuntime {
       }),
       onOtherData: (isOutvoted) => {
         // Where nothing was written, nothing is lost: a cluster that was to be restored is not founded without data.
-        if (isOutvoted || replica.machine.mvcc.currentRevision === 1) this.#world.onFatal(new OtherDataError());
+        if (isOutvoted || replica.machine.mvcc.currentRevision === 1) this.#world.onFatal(new DivergedHistoryError());
       },
     };
   }
@@ -354,7 +354,7 @@ export class NodeRuntime {
   #onLeader(leader: NodeId, isLeader: boolean): void {
     const previous = this.#leadership.leader;
     // A new leader learns from its first commit what its predecessors have committed.
-    if (isLeader && !this.#leadership.isLeader) this.#awareness.doubt();
+    if (isLeader && !this.#leadership.isLeader) this.#pauseDetector.doubt();
     this.#leadership.update(leader, isLeader, this.#world.clock.monotonicMs());
     if (leader === previous) return;
     this.#recovered.removalMark.onLeader(leader);
@@ -403,7 +403,7 @@ export class NodeRuntime {
   async #stop(): Promise<void> {
     this.#isStopping = true;
     this.#ticker.cancel();
-    this.#awareness.stop();
+    this.#pauseDetector.stop();
     this.#publisher.stop();
     this.#versions.stop();
     this.#leases.stop();
@@ -412,7 +412,7 @@ export class NodeRuntime {
     this.#endRequests();
     await this.#log.stop();
     await this.#recovered.removalMark.stop();
-    this.#jury.stop();
+    this.#failureCheck.stop();
     await this.#applyQueue.pauseWhenIdle();
     this.#state.indexSaver.stop();
     await this.#state.flusher.stop();

@@ -1,15 +1,15 @@
 import { NO_NODE, type NodeId } from "../base/ids.ts";
-import type { Awareness } from "../consensus/pause-detector.ts";
+import type { PauseDetector } from "../consensus/pause-detector.ts";
 import type { Asker } from "./proposals.ts";
 
 /** For tests: nothing was missed. */
-const ALWAYS_CURRENT: Pick<Awareness, "isCurrent" | "look"> = { isCurrent: true, look: () => undefined };
+const ALWAYS_CURRENT: Pick<PauseDetector, "isCurrent" | "look"> = { isCurrent: true, look: () => undefined };
 
 /** Who leads, as this member sees it, and who wants to know when that changes. */
 export class Leadership {
   /** Asks for what is a leader's to do: it is not begun once another member may lead. */
   readonly asker: Asker;
-  readonly #awareness: Pick<Awareness, "isCurrent" | "look">;
+  readonly #pauseDetector: Pick<PauseDetector, "isCurrent" | "look">;
   #leader: NodeId = NO_NODE;
   #isLeader = false;
   #changes = 0;
@@ -17,8 +17,8 @@ export class Leadership {
   /** Monotonic ms since when there is no leader; undefined while there is one. */
   #leaderlessSinceMs: number | undefined;
 
-  constructor(awareness = ALWAYS_CURRENT) {
-    this.#awareness = awareness;
+  constructor(pauseDetector = ALWAYS_CURRENT) {
+    this.#pauseDetector = pauseDetector;
     const isInOffice = (): boolean => this.isInOffice;
     this.asker = {
       get isCancelled() {
@@ -40,7 +40,7 @@ export class Leadership {
    * a leader does because it is due (expiry, compaction, checks) it does only then.
    */
   get isInOffice(): boolean {
-    return this.#isLeader && this.#awareness.isCurrent;
+    return this.#isLeader && this.#pauseDetector.isCurrent;
   }
 
   /** How many leaders this member has seen. */
@@ -49,7 +49,7 @@ export class Leadership {
   }
 
   get leaderlessSinceMs(): number | undefined {
-    this.#awareness.look();
+    this.#pauseDetector.look();
     return this.#leaderlessSinceMs;
   }
 

@@ -4,7 +4,7 @@ import { KVORUM_VERSION } from "../base/versions.ts";
 import type { RemoteMember } from "../ports/network.ts";
 import type { PeerQuestions } from "../ports/peer-handlers.ts";
 import type { Replica } from "../volume/replica.ts";
-import type { EntryJury } from "./integrity/apply-failure-check.ts";
+import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import type { MemberChanges } from "./members/member-changes.ts";
@@ -12,7 +12,7 @@ import type { MemberChanges } from "./members/member-changes.ts";
 export interface PeerQuestionsOptions {
   readonly replica: Replica;
   readonly hashing: Hashing;
-  readonly jury: EntryJury;
+  readonly failureCheck: ApplyFailureCheck;
   /** Who the members are before the log tells it. */
   readonly founders: readonly RemoteMember[];
   /** These ask the peers themselves, so they are there a little later. */
@@ -43,7 +43,7 @@ export function peerQuestions(options: PeerQuestionsOptions): PeerQuestions {
       await options.changes().promote(id, asker);
       return membersOf(options);
     },
-    entryOutcome: async (index) => options.jury.answer(index),
+    entryOutcome: async (index) => options.failureCheck.answer(index),
     async hashKv(revision) {
       const { mvcc } = replica.machine;
       if (revision > mvcc.currentRevision) throw new DomainError("future-revision");

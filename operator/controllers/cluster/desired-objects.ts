@@ -25,7 +25,7 @@ import { ownObject } from "../own-object.ts";
 import { selectsServing, servingParts } from "./serving-labels.ts";
 
 /** What decides about the objects beside the spec. */
-export interface WantedBy {
+export interface DesiredInputs {
   readonly change: TemplateChange | undefined;
   readonly minAvailable: number | undefined;
   /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
@@ -37,11 +37,11 @@ export interface WantedBy {
 }
 
 /** All objects that a cluster should have now. The StatefulSet keeps what the plan decides and what cannot change. */
-export function wantedParts(
+export function desiredObjects(
   world: ControllerWorld,
   cluster: EtcdCluster,
   objects: ObjectsWithSecrets,
-  { change, minAvailable, isRestricted, outside, tlsMode }: WantedBy,
+  { change, minAvailable, isRestricted, outside, tlsMode }: DesiredInputs,
 ): readonly WantedPart[] {
   const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(world, cluster, statefulSet);

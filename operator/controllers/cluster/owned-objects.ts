@@ -28,7 +28,7 @@ import { findOwn } from "../find-own.ts";
 import { ownObject } from "../own-object.ts";
 
 /** Compares a cluster's objects in the caches with what they should be. */
-export function observedPart(
+export function observeOwnedObject(
   world: ControllerWorld,
   cluster: EtcdCluster,
   part: WantedPart,
@@ -76,7 +76,7 @@ function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
 }
 
 /** Makes an object be what it should be. One that does not belong to the cluster is never written. */
-export async function applyPart(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
+export async function applyOwnedObject(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
   const place = placeOf(cluster, part);
   const { client, informers, applier } = world;
   if (part.kind === "Pod") {

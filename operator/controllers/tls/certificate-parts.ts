@@ -6,11 +6,11 @@ import type { ClusterObject } from "../../plan/cluster/observation.ts";
 import type { WantedCertificate } from "../../resources/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { peerHostSuffix } from "../../types/names.ts";
-import { isBrought } from "./provided-certificate.ts";
+import { isProvidedCertificateCurrent } from "./provided-certificate.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { endsSoon } from "../../certificates/given-authority.ts";
-import { hasGivenAuthority, isGivenAuthority } from "./provided-ca.ts";
+import { hasProvidedCa, isProvidedCa } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import { writeCertificate } from "./write-certificate.ts";
@@ -23,10 +23,11 @@ export function certificateState(
 ): ClusterObject["state"] {
   const secret = ownSecret(world, cluster, wanted.secret);
   if (!secret) return "Missing";
-  if (wanted.broughtIn !== undefined) return isBrought(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
+  if (wanted.broughtIn !== undefined)
+    return isProvidedCertificateCurrent(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
   if (wanted.purpose === "Authority" && observeAuthority(world, cluster).endsAnnouncement) return "Different";
-  if (hasGivenAuthority(cluster, wanted)) {
-    const isTaken = isGivenAuthority(world, cluster, secret.data);
+  if (hasProvidedCa(cluster, wanted)) {
+    const isTaken = isProvidedCa(world, cluster, secret.data);
     return isTaken && !endsSoon(secret.data, world.clock.unixMs()) ? "AsWanted" : "Different";
   }
   const authority = certificateData(world, cluster, "Authority");

@@ -1,6 +1,6 @@
 import { leafIn } from "../../certificates/leaf-in.ts";
 import { officeIn } from "../../certificates/succession.ts";
-import { authorityChange, endsAnnouncement, type AuthorityChange } from "../../plan/tls/ca-rotation.ts";
+import { caRotation, endsAnnouncement, type CaRotation } from "../../plan/tls/ca-rotation.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateData } from "./certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
@@ -10,12 +10,12 @@ import { leafData } from "./leaf-data.ts";
 export function observeAuthority(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
-): { readonly change: AuthorityChange | undefined; readonly endsAnnouncement: boolean } {
+): { readonly change: CaRotation | undefined; readonly endsAnnouncement: boolean } {
   const office = officeIn(certificateData(world, cluster, "Authority"));
   const leaves = leafData(world, cluster).flatMap((data) => leafIn(data) ?? []);
   const nowMs = world.clock.unixMs();
   return {
-    change: office && authorityChange(office, leaves, nowMs),
+    change: office && caRotation(office, leaves, nowMs),
     endsAnnouncement: office !== undefined && endsAnnouncement(office, leaves, nowMs),
   };
 }

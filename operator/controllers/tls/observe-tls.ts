@@ -10,7 +10,7 @@ import { certificateData, ownSecret } from "./certificate-secret.ts";
 import { adoptedRecord, adoptionNotice } from "../cluster/claim-records.ts";
 import type { ClusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerWorld } from "../controller-world.ts";
-import { hasGivenAuthority } from "./provided-ca.ts";
+import { hasProvidedCa } from "./provided-ca.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
@@ -79,7 +79,7 @@ export function observedTls(
   const nowMs = world.clock.unixMs();
   const judged = clusterCertificates(cluster, [], objects.secrets.needed).flatMap((wanted) => {
     const found = judgeCertificate(ownSecret(world, cluster, wanted.secret)?.data, wanted, { authority, nowMs });
-    const isOwnerRenewed = hasGivenAuthority(cluster, wanted) || wanted.broughtIn !== undefined;
+    const isOwnerRenewed = hasProvidedCa(cluster, wanted) || wanted.broughtIn !== undefined;
     return found ? [isOwnerRenewed ? { ...found, renewalMs: Infinity } : found] : [];
   });
   if (judged.length === 0) return now;

@@ -12,12 +12,12 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
 /** Whether the operator signs with an authority that the user has brought, or that an issuer has signed. */
-export function hasGivenAuthority({ spec }: EtcdCluster, { purpose }: Pick<WantedCertificate, "purpose">): boolean {
+export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<WantedCertificate, "purpose">): boolean {
   return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;
 }
 
 /** Whether the cluster's authority is what the user has brought last. */
-export function isGivenAuthority(world: Caches, cluster: EtcdCluster, own: SecretData | undefined): boolean {
+export function isProvidedCa(world: Caches, cluster: EtcdCluster, own: SecretData | undefined): boolean {
   const given = givenAuthority(world, cluster);
   return given !== undefined && isCopyOf(own, given);
 }

@@ -11,7 +11,7 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
 /** Whether the cluster's own Secret has what the user has brought last, and that is still good. */
-export function isBrought(
+export function isProvidedCertificateCurrent(
   world: Caches,
   cluster: EtcdCluster,
   wanted: WantedCertificate,

@@ -14,7 +14,7 @@ import { takenCertificate } from "./provided-certificate.ts";
 import { certificateData, type StoredSecret } from "./certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { findOwn } from "../find-own.ts";
-import { hasGivenAuthority, takenAuthority } from "./provided-ca.ts";
+import { hasProvidedCa, takenAuthority } from "./provided-ca.ts";
 import { inheritedData, leafData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import { ownObject } from "../own-object.ts";
@@ -72,7 +72,7 @@ async function authorityData(
   former: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
   if (observeAuthority(world, cluster).endsAnnouncement) return announced(world.clock.unixMs());
-  const made = hasGivenAuthority(cluster, wanted)
+  const made = hasProvidedCa(cluster, wanted)
     ? await takenAuthority(world, cluster, wanted)
     : await issuedData(world, cluster, wanted, former);
   const isFirst = !former && [...leafData(world, cluster), ...inheritedData(world, cluster)].length === 0;

@@ -2,12 +2,12 @@ import { RETRY_MS, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import type { ObjectKind } from "./object-kind.ts";
 import type { ClusterObject, Observation } from "./observation.ts";
-import { isHeldBack, refusalKey, refusalText } from "./refusal-backoff.ts";
+import { isBackingOff, refusalKey, refusalText } from "./refusal-backoff.ts";
 import type { ApplyObject } from "./step.ts";
 import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 
 /** Nothing is made for an EtcdCluster that could go without a word. */
-export function hold({ cluster, latched }: Observation): Decision | undefined {
+export function addFinalizer({ cluster, latched }: Observation): Decision | undefined {
   if (cluster.held) return undefined;
   const message = "the EtcdCluster gets its finalizer, then its objects are made";
   return {
@@ -39,7 +39,7 @@ export function objectsFirst(observation: Observation, course: Decision): Decisi
 }
 
 function isDue(observation: Observation, object: ClusterObject): boolean {
-  if (object.state === "AsWanted" || isHeldBack(observation, stepFor(object))) return false;
+  if (object.state === "AsWanted" || isBackingOff(observation, stepFor(object))) return false;
   return object.kind !== "StatefulSet" || upgradeAfter(observation) === undefined;
 }
 

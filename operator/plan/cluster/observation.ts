@@ -2,7 +2,7 @@ import type { MemberStatus } from "../../types/etcd-cluster-status.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { RunningMember } from "../../types/running-member.ts";
 import type { TlsMode } from "../../types/tls-schema.ts";
-import type { AuthorityChange } from "../tls/ca-rotation.ts";
+import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
 import type { ObjectKind } from "./object-kind.ts";
 import type { Operation } from "./operation.ts";
@@ -27,7 +27,7 @@ export interface Observation {
   /** What the cluster is to have beside its pods, in the order in which it is made. */
   readonly objects: readonly ClusterObject[];
   /** Objects that an earlier EtcdCluster of this name has left, as `Kind name`. */
-  readonly leftObjects?: readonly string[];
+  readonly orphanedObjects?: readonly string[];
   /** What the API server did not take of late. */
   readonly refusals: readonly Refusal[];
   /** There is one if the pod template is to change only because the operator is another one. */
@@ -119,7 +119,7 @@ export interface ObservedTls {
   /** Of the certificate that is renewed, or expires, first; undefined while there is none. */
   readonly renewalMs?: number;
   readonly expiryMs?: number;
-  readonly authorityChange?: AuthorityChange;
+  readonly authorityChange?: CaRotation;
   /** What an adoption has changed for clients. */
   readonly notice?: string;
 }

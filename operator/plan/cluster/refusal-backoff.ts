@@ -15,19 +15,19 @@ export function refusalKey(step: Step): string {
 }
 
 /** Whether the step was refused and its time has not come again. */
-export function isHeldBack({ refusals, nowMs }: Observation, step: Step): boolean {
+export function isBackingOff({ refusals, nowMs }: Observation, step: Step): boolean {
   const key = refusalKey(step);
   return refusals.some((refusal) => refusal.key === key && refusal.retryAtMs > nowMs);
 }
 
 /** The decision, unless its step is held back: then whatever does not depend on it may go on. */
-export function unlessHeldBack(observation: Observation, decision: Decision | undefined): Decision | undefined {
-  return decision && isHeldBack(observation, decision.step) ? undefined : decision;
+export function unlessBackingOff(observation: Observation, decision: Decision | undefined): Decision | undefined {
+  return decision && isBackingOff(observation, decision.step) ? undefined : decision;
 }
 
 /** The decision, or to wait until its step may be tried again. What is in flight stays in flight. */
 export function orWait(observation: Observation, decision: Decision): Decision {
-  if (!isHeldBack(observation, decision.step)) return decision;
+  if (!isBackingOff(observation, decision.step)) return decision;
   return wait("ObjectRefused", decision.message, RETRY_MS.pod, observation.latched.operation);
 }
 

@@ -9,7 +9,7 @@ import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 const READY_LIMIT_MS = 60_000;
 
 /** Nothing is left to do but, perhaps, to wait until the last pods have come or gone. */
-export function verdict(observation: Quorate): Decision {
+export function steadyState(observation: Quorate): Decision {
   const { pods, cluster, latched } = observation;
   const [sick, late] = troubles(observation);
   if (sick.length > 0) return wait("MemberUnhealthy", sick.join("; "), RETRY_MS.pod);

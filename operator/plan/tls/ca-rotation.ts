@@ -31,7 +31,7 @@ export interface Leaf extends Validity {
 }
 
 /** How far a change of authority is. */
-export type AuthorityChange = "Announcing" | "Introducing" | "Retiring";
+export type CaRotation = "Announcing" | "Introducing" | "Retiring";
 
 /**
  * The order of a change; undefined while there is none.
@@ -40,11 +40,7 @@ export type AuthorityChange = "Announcing" | "Introducing" | "Retiring";
  * 2. Introducing: members that are away and running programs get time to read it. The predecessor still signs.
  * 3. Retiring: the new one signs. The former is trusted until all that it signed has expired.
  */
-export function authorityChange(
-  { current }: Office,
-  leaves: readonly Leaf[],
-  nowMs: number,
-): AuthorityChange | undefined {
+export function caRotation({ current }: Office, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
   if (current.trustedSinceMs === Infinity) return "Announcing";
   if (leaves.every(({ trusted }) => trusted.every(({ id }) => id === current.id))) return undefined;
   return nowMs < current.trustedSinceMs + INTRODUCTION_MS ? "Introducing" : "Retiring";

@@ -22,19 +22,19 @@ import { headerOf } from "../header.ts";
 import {
   firstOf,
   isCreatedAt,
-  linePrefix,
-  lineRange,
+  queuePrefix,
+  queueRange,
   sessionLease,
-  standInLine,
+  enqueue,
   takeBack,
   waitForTurn,
   withUnknownFaults,
-  type LineServices,
+  type QueueServices,
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
 /** The Election service: whoever stands first in line under a name leads (etcd api/v3election, concurrency.Election). */
-export function electionService(services: LineServices): Implementation<typeof Election> {
+export function electionService(services: QueueServices): Implementation<typeof Election> {
   return {
     campaign: (request, call) => withUnknownFaults(() => campaign(services, request, call)),
     async proclaim({ leader, value }, call) {
@@ -43,7 +43,7 @@ export function electionService(services: LineServices): Implementation<typeof E
       return create(ProclaimResponseSchema, { ...(header && { header }) });
     },
     async leader({ name }, call) {
-      const first = firstOf(linePrefix(name));
+      const first = firstOf(queuePrefix(name));
       const { header, kvs } = await withUnknownFaults(() => services.kv.range(first, call));
       const [kv] = kvs;
       if (!kv) throw new RpcError(Code.UNKNOWN, "election: no leader");
@@ -64,14 +64,14 @@ function given(leader: LeaderKey | undefined): LeaderKey {
 }
 
 async function campaign(
-  services: LineServices,
+  services: QueueServices,
   { name, lease: wanted, value }: CampaignRequest,
   call: CallContext,
 ): Promise<CampaignResponse> {
   const watches = new CallWatches(services.node, call);
-  const prefix = linePrefix(name);
+  const prefix = queuePrefix(name);
   const lease = await sessionLease(services, wanted, call);
-  const { key, createRevision, knownValue, header } = await standInLine(services, { prefix, lease, value }, call);
+  const { key, createRevision, knownValue, header } = await enqueue(services, { prefix, lease, value }, call);
   const leader = { name, key, rev: createRevision, lease };
   try {
     if (knownValue && !equalBytes(knownValue, value)) await proclaim(services, { leader, value }, call);
@@ -87,7 +87,7 @@ async function campaign(
 type Leadership = Pick<LeaderKey, "key" | "rev" | "lease">;
 
 async function proclaim(
-  { kv }: LineServices,
+  { kv }: QueueServices,
   { leader, value }: { readonly leader: Leadership; readonly value: Uint8Array },
   call: CallContext,
 ): Promise<ResponseHeader | undefined> {
@@ -103,7 +103,7 @@ async function proclaim(
 
 /** Who does not lead any more has nothing to resign from. */
 async function resign(
-  { kv }: LineServices,
+  { kv }: QueueServices,
   { key, rev }: Leadership,
   call: CallContext,
 ): Promise<ResponseHeader | undefined> {
@@ -116,11 +116,11 @@ async function resign(
 }
 
 /** As etcd, a stream that cannot go on, for want of history or rights, ends as if all had been said. */
-async function observe(services: LineServices, call: StreamCall<LeaderRequest, LeaderResponse>): Promise<void> {
+async function observe(services: QueueServices, call: StreamCall<LeaderRequest, LeaderResponse>): Promise<void> {
   const watches = new CallWatches(services.node, call);
   for await (const { name } of call.requests) {
     try {
-      for (;;) await observeOne(services, linePrefix(name), { call, watches });
+      for (;;) await observeOne(services, queuePrefix(name), { call, watches });
     } catch (error) {
       if (error instanceof DomainError || error instanceof RpcError) return;
       throw error;
@@ -134,7 +134,7 @@ interface Observing {
 }
 
 /** Tells of the present leader, or waits for one, and of all that it says until it leads no more. */
-async function observeOne(services: LineServices, prefix: Uint8Array, { call, watches }: Observing): Promise<void> {
+async function observeOne(services: QueueServices, prefix: Uint8Array, { call, watches }: Observing): Promise<void> {
   const { node, kv } = services;
   const { header, kvs } = await kv.range(firstOf(prefix), call);
   const revision = must(header).revision;
@@ -162,7 +162,7 @@ async function observeOne(services: LineServices, prefix: Uint8Array, { call, wa
 }
 
 function firstPut(prefix: Uint8Array, from: number, watches: CallWatches): Promise<KeyValue> {
-  return watches.during(lineRange(prefix), from, async (feed) => {
+  return watches.during(queueRange(prefix), from, async (feed) => {
     for (;;) {
       const { type, kv } = await feed.next();
       if (type === EventType.PUT) return must(kv);

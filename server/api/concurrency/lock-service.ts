@@ -4,19 +4,19 @@ import { LockResponseSchema, UnlockResponseSchema, type Lock, type LockRequest }
 import type { CallContext, Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import {
-  linePrefix,
+  queuePrefix,
   sessionLease,
-  standInLine,
+  enqueue,
   takeBack,
   waitForTurn,
   withUnknownFaults,
-  type LineServices,
+  type QueueServices,
   type Place,
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
 /** The Lock service: whoever stands first in line under a name holds its lock (etcd api/v3lock, concurrency.Mutex). */
-export function lockService(services: LineServices): Implementation<typeof Lock> {
+export function lockService(services: QueueServices): Implementation<typeof Lock> {
   return {
     async lock(request, call) {
       const { header, key } = await withUnknownFaults(() => lock(services, request, call));
@@ -31,14 +31,14 @@ export function lockService(services: LineServices): Implementation<typeof Lock>
 }
 
 async function lock(
-  services: LineServices,
+  services: QueueServices,
   { name, lease }: LockRequest,
   call: CallContext,
 ): Promise<{ readonly header: ResponseHeader | undefined; readonly key: Uint8Array }> {
   const watches = new CallWatches(services.node, call);
-  const prefix = linePrefix(name);
+  const prefix = queuePrefix(name);
   const session = await sessionLease(services, lease, call);
-  const place = await standInLine(services, { prefix, lease: session, value: new Uint8Array() }, call);
+  const place = await enqueue(services, { prefix, lease: session, value: new Uint8Array() }, call);
   if (!place.first || place.first.createRevision === place.createRevision) return place;
   try {
     await waitForTurn(services, prefix, place.createRevision - 1n, { call, watches });
@@ -51,7 +51,7 @@ async function lock(
 }
 
 /** The lease may have ended while its key stood in line. */
-async function stillThere({ kv }: LineServices, { key }: Place, call: CallContext) {
+async function stillThere({ kv }: QueueServices, { key }: Place, call: CallContext) {
   const { header, kvs } = await kv.range(create(RangeRequestSchema, { key }), call);
   if (kvs.length === 0) throw new RpcError(Code.UNKNOWN, "mutex: session is expired");
   return { header, key };

@@ -27,7 +27,7 @@ import type { CallWatches } from "../watch/watch-feed.ts";
 const SESSION_TTL_SECONDS = 60n;
 
 /** What locks and elections are made of: requests like any client's, under the caller's own rights. */
-export interface LineServices {
+export interface QueueServices {
   readonly node: Node;
   readonly kv: Implementation<typeof KV>;
   readonly lease: Implementation<typeof Lease>;
@@ -46,20 +46,20 @@ export interface Place {
 }
 
 /** `name/`: every key under it stands in one line. */
-export function linePrefix(name: Uint8Array): Uint8Array {
+export function queuePrefix(name: Uint8Array): Uint8Array {
   return concatBytes([name, Uint8Array.of(0x2f)]);
 }
 
 /** The client's lease, or a fresh one. */
-export async function sessionLease({ lease }: LineServices, id: bigint, call: CallContext): Promise<bigint> {
+export async function sessionLease({ lease }: QueueServices, id: bigint, call: CallContext): Promise<bigint> {
   if (id !== 0n) return id;
   const granted = await lease.leaseGrant(create(LeaseGrantRequestSchema, { TTL: SESSION_TTL_SECONDS }), call);
   return granted.ID;
 }
 
 /** Stands in line at the end, with a key named by the lease; or where that key stands already. */
-export async function standInLine(
-  { kv }: LineServices,
+export async function enqueue(
+  { kv }: QueueServices,
   { prefix, lease, value }: { readonly prefix: Uint8Array; readonly lease: bigint; readonly value: Uint8Array },
   call: CallContext,
 ): Promise<Place> {
@@ -83,14 +83,14 @@ export async function standInLine(
 
 /** Resolves when nobody is left who stood in line up to a revision. Rejects if the caller goes away. */
 export async function waitForTurn(
-  { kv }: LineServices,
+  { kv }: QueueServices,
   prefix: Uint8Array,
   maxCreateRevision: bigint,
   { call, watches }: { readonly call: CallContext; readonly watches: CallWatches },
 ): Promise<void> {
   for (;;) {
     const before = create(RangeRequestSchema, {
-      ...lineRange(prefix),
+      ...queueRange(prefix),
       limit: 1n,
       sortTarget: SortTarget.CREATE,
       sortOrder: SortOrder.DESCEND,
@@ -109,11 +109,11 @@ export async function waitForTurn(
 /** Who leads a line: a range of its first key. */
 export function firstOf(prefix: Uint8Array): RangeRequest {
   const order = { limit: 1n, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND };
-  return create(RangeRequestSchema, { ...lineRange(prefix), ...order });
+  return create(RangeRequestSchema, { ...queueRange(prefix), ...order });
 }
 
 /** All keys of a line. */
-export function lineRange(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+export function queueRange(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   return { key: prefix, rangeEnd: endOfPrefix(prefix) };
 }
 

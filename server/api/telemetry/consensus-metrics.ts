@@ -7,7 +7,7 @@ import { alarmName } from "../admin/alarm-name.ts";
 import { registerRows, seriesOf, type MetricRow } from "./metric-rows.ts";
 
 /** Who leads, what is proposed, committed and applied, and how long that takes. */
-export function observeConsensus(node: Node, metrics: Metrics): void {
+export function registerConsensusMetrics(node: Node, metrics: Metrics): void {
   const { apply } = node.tallies;
   registerRows(metrics, { counters: counters(node), gauges: gauges(node) });
   metrics.histogramOf("etcd_server_apply_duration_seconds", "How long applying a request of the log took.", () =>

@@ -12,7 +12,7 @@ export interface NodeIdentity {
 }
 
 /** Series whose labels say something and whose value is 1, or whether it is so. */
-export function observeIdentity(node: Node, metrics: Metrics, { runtime, features }: NodeIdentity): void {
+export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime, features }: NodeIdentity): void {
   registerRows(metrics, {
     gauges: [
       [

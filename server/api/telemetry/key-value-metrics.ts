@@ -4,7 +4,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows, type MetricRow } from "./metric-rows.ts";
 
 /** The store: what is asked of it, how large it is, its history and who watches it. */
-export function observeKeyValues(node: Node, metrics: Metrics): void {
+export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
   const { mvcc, compaction, hash, watches } = node.tallies;
   registerRows(metrics, {
     counters: [

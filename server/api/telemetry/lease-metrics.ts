@@ -3,7 +3,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** What became of leases. */
-export function observeLeases({ tallies: { leases } }: Node, metrics: Metrics): void {
+export function registerLeaseMetrics({ tallies: { leases } }: Node, metrics: Metrics): void {
   registerRows(metrics, {
     counters: [
       ["etcd_debugging_lease_granted_total", "The total number of granted leases.", () => leases.granted],

@@ -5,7 +5,7 @@ import { registerRows } from "./metric-rows.ts";
 const NO_STORE = "There is no store of the 2.x API here: always 0.";
 
 /** Names of etcd's store for the 2.x API, in which it still keeps its members. */
-export function observeLegacyStore(metrics: Metrics, { hasV2StoreMetrics }: Compatibility): void {
+export function registerLegacyStoreMetrics(metrics: Metrics, { hasV2StoreMetrics }: Compatibility): void {
   if (hasV2StoreMetrics) {
     registerRows(metrics, {
       counters: [

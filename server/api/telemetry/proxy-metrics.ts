@@ -4,7 +4,7 @@ import { registerRows } from "./metric-rows.ts";
 const NO_PROXY = "Of `etcd grpc-proxy`; a member is none: always 0.";
 
 /** Names of the gRPC proxy's metrics, which every etcd shows, being one program. */
-export function observeProxyNames(metrics: Metrics): void {
+export function registerProxyMetrics(metrics: Metrics): void {
   registerRows(metrics, {
     counters: [["etcd_grpc_proxy_events_coalescing_total", NO_PROXY, () => 0]],
     gauges: [

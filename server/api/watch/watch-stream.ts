@@ -10,7 +10,7 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { StreamCall } from "../../rpc/service.ts";
-import { StreamWatch, type WatchKeeper } from "./watcher.ts";
+import { Watcher, type WatchKeeper } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchQueue } from "./watch-queue.ts";
 
@@ -27,11 +27,11 @@ const ID_BYTES = 128;
 export class WatchStream {
   readonly #node: Node;
   readonly #tallies: Node["tallies"]["watches"];
-  #watches = new IdMap<StreamWatch>();
+  #watches = new IdMap<Watcher>();
   /** Ids of watchers that compaction has ended: as in etcd they are taken until the client cancels them, too. */
   readonly #compacted = new IdMap<true>();
   /** Those that may not have seen everything. Clients ask for progress often, and a stream may have ten thousands of watchers. */
-  readonly #unsynced = new Set<StreamWatch>();
+  readonly #unsynced = new Set<Watcher>();
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
   readonly #memory: CallMemory | undefined;
@@ -93,7 +93,7 @@ export class WatchStream {
     const id = request.watchId === 0n ? this.#freeId() : request.watchId;
     // The hub has its keys once more, as text.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length);
-    const watch = new StreamWatch(this.#queue, this.#keeper, { id, request, bytes });
+    const watch = new Watcher(this.#queue, this.#keeper, { id, request, bytes });
     this.#watches.set(id, watch);
     this.#memory?.keep(watch.bytes);
     this.#unsynced.add(watch);
@@ -147,7 +147,7 @@ export class WatchStream {
   }
 
   /** A client may leave hundreds of thousands behind. Until it is their turn they are told of events that go nowhere. */
-  #removeAll(watches: Iterator<StreamWatch>): void {
+  #removeAll(watches: Iterator<Watcher>): void {
     const pace = new Pace();
     for (let next = watches.next(); !next.done; next = watches.next()) {
       next.value.handle?.remove();
@@ -178,7 +178,7 @@ export class WatchStream {
     return this.#watches.has(id) || this.#compacted.has(id);
   }
 
-  #forget(watch: StreamWatch): void {
+  #forget(watch: Watcher): void {
     if (this.#watches.delete(watch.voice.id)) this.#memory?.keep(-watch.bytes);
     this.#unsynced.delete(watch);
   }

@@ -7,13 +7,13 @@ import { makeVoice, type WatchQueue, type WatchVoice } from "./watch-queue.ts";
 /** What a stream wants to know of its watchers. */
 export interface WatchKeeper {
   /** It may not have seen everything. */
-  onBehind(watch: StreamWatch): void;
+  onBehind(watch: Watcher): void;
   /** It is no more, which its client is told next. */
-  onCompacted(watch: StreamWatch): void;
+  onCompacted(watch: Watcher): void;
 }
 
 /** One watcher of a stream: what it is given goes into the stream's queue. */
-export class StreamWatch implements WatchSink {
+export class Watcher implements WatchSink {
   readonly voice: WatchVoice;
   readonly #queue: WatchQueue;
   /** Something was sent since the last progress notification was due. */

@@ -7,7 +7,7 @@ import { after, type RunningTimer } from "../../timers/after.ts";
 import { freeBytes } from "./free-space.ts";
 
 /** What is kept back on each volume for the log and the store: enough to end what has filled the disk, and to go on. */
-export const SPARE_BYTES = 16 * 1024 * 1024;
+export const RESERVED_BYTES = 16 * 1024 * 1024;
 const SPARE_FILE = "spare";
 /** How often it is tried to hold it again once it was needed. */
 const RETRY_MS = 30_000;
@@ -18,7 +18,7 @@ const LEFT_BYTES = 2 * 1024 * 1024;
  * A file that holds room on a disk. What fills the disk and can do without (a snapshot that is received, a
  * defragmentation) fails first and gives its room back; until then the log and the store live on this.
  */
-export class SpareRoom {
+export class ReservedSpace {
   readonly #disk: Disk;
   readonly #paths: readonly string[];
   readonly #logger: Logger;
@@ -89,9 +89,10 @@ export class SpareRoom {
   async #allocate(path: string): Promise<void> {
     const file = await this.#disk.open(path, "write");
     try {
-      if ((await file.size()) >= SPARE_BYTES) return;
-      if ((await freeBytes(dirname(path))) < SPARE_BYTES + LEFT_BYTES) throw new DiskError("allocate", path, noRoom());
-      await file.allocate(SPARE_BYTES);
+      if ((await file.size()) >= RESERVED_BYTES) return;
+      if ((await freeBytes(dirname(path))) < RESERVED_BYTES + LEFT_BYTES)
+        throw new DiskError("allocate", path, noRoom());
+      await file.allocate(RESERVED_BYTES);
     } finally {
       await file.close();
     }
@@ -107,7 +108,7 @@ export class SpareRoom {
  * Lets a start on a full disk live on what the last process has kept for it. Whoever calls it has the lock of these folders,
  * so nobody else counts on the room.
  */
-export async function yieldSpareRoom(disk: Disk, folders: readonly string[], logger: Logger): Promise<void> {
+export async function releaseReservedSpace(disk: Disk, folders: readonly string[], logger: Logger): Promise<void> {
   for (const folder of folders) {
     const path = join(folder, SPARE_FILE);
     if (!(await disk.exists(path)) || (await freeBytes(folder)) >= LEFT_BYTES) continue;
@@ -118,11 +119,11 @@ export async function yieldSpareRoom(disk: Disk, folders: readonly string[], log
 
 function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
   const message = "the disk is full: the log and the store live on the room that was kept for them; make room on it";
-  logger.warn(message, { files, "spare-bytes": SPARE_BYTES });
+  logger.warn(message, { files, "spare-bytes": RESERVED_BYTES });
 }
 
 /** A disk on which the log's writes use the spare room before they fail. A failed sync is final, as everywhere. */
-export function sparedDisk(disk: Disk, spare: Pick<SpareRoom, "release">): Disk {
+export function diskWithReserve(disk: Disk, spare: Pick<ReservedSpace, "release">): Disk {
   return {
     ...disk,
     open: async (path, mode) => {
@@ -149,7 +150,7 @@ export function noRoom(): Error {
   return Object.assign(new Error("there is hardly any room left"), { code: "ENOSPC" });
 }
 
-function sparedFile(file: DiskFile, spare: Pick<SpareRoom, "release">): DiskFile {
+function sparedFile(file: DiskFile, spare: Pick<ReservedSpace, "release">): DiskFile {
   const spared = async (write: () => Promise<void>): Promise<void> => {
     try {
       await write();

@@ -16,7 +16,7 @@ import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { openFilesMax } from "../open-files-max.ts";
-import { noRoom, SPARE_BYTES, type SpareRoom } from "../disk/reserved-space.ts";
+import { noRoom, RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 
 /**
@@ -53,7 +53,7 @@ const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
 /** What a running member adds; commands do without. */
 export interface StoreCare {
   /** Released when the disk is full. */
-  readonly spare: SpareRoom;
+  readonly spare: ReservedSpace;
   /** The store cannot be read: nothing that it says can be trusted any more. */
   readonly onUnreadable: (error: unknown) => void;
 }
@@ -280,7 +280,7 @@ class LeveldownStore implements Store {
   }
 
   async hasRoomFor(bytes: number): Promise<boolean> {
-    return (await freeBytes(this.#folder)) >= bytes + 2 * SPARE_BYTES;
+    return (await freeBytes(this.#folder)) >= bytes + 2 * RESERVED_BYTES;
   }
 
   /** After a failure for want of room; any other is final, and so is one that stays. */

@@ -1,4 +1,4 @@
-import { RECORD_HEADER_BYTES, type RecordOpener } from "./record-decrypter.ts";
+import { RECORD_HEADER_BYTES, type RecordDecrypter } from "./record-decrypter.ts";
 
 /** Types of records and of handshake messages (RFC 8446 §5.1, §4; RFC 8879 §4). */
 const CHANGE_CIPHER_SPEC = 20;
@@ -26,7 +26,7 @@ const UNEXPECTED = "local error: tls: unexpected message";
 
 export interface ScreenHooks {
   /** For what the other side encrypts in its handshake; undefined before TLS 1.3 is agreed on. */
-  readonly opener: () => RecordOpener | undefined;
+  readonly opener: () => RecordDecrypter | undefined;
   /** Is given the other side's certificates in DER, its own first. Throws to refuse them. */
   readonly onCertificates: (chain: readonly Buffer[]) => void;
 }
@@ -40,7 +40,7 @@ export class HandshakeScreen {
   /** The beginnings of a record and of a message. */
   #input: Buffer = Buffer.alloc(0);
   #message: Buffer = Buffer.alloc(0);
-  #open: RecordOpener | undefined;
+  #open: RecordDecrypter | undefined;
   #bytes = 0;
   #records = 0;
   #isThrough = false;

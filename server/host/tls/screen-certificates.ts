@@ -1,17 +1,17 @@
 import type { TLSSocket } from "node:tls";
-import type { CertificateJudge } from "../x509/verifier.ts";
+import type { CertificateVerifier } from "../x509/verifier.ts";
 import type { Certificate } from "../x509/certificate.ts";
 import { HandshakeScreen } from "./handshake-screen.ts";
 import { HeldHandshake, type HandshakeHold } from "./held-handshake.ts";
-import { recordOpener } from "./record-decrypter.ts";
-import { readShown } from "../x509/presented-chain.ts";
+import { recordDecrypter } from "./record-decrypter.ts";
+import { readPresentedChain } from "../x509/presented-chain.ts";
 
 const judged = new WeakMap<TLSSocket, readonly Certificate[]>();
 
 export interface Screening extends Omit<HandshakeHold, "screen"> {
   readonly otherSide: "client" | "server";
   /** Undefined: anybody may vouch. */
-  readonly judge: CertificateJudge | undefined;
+  readonly judge: CertificateVerifier | undefined;
 }
 
 /** Judges the other side's certificates during the handshake of a connected socket, which fails with the reason if they are refused. */
@@ -22,9 +22,9 @@ export function screenCertificates(socket: TLSSocket, { otherSide, judge, ...hol
     if (label === `${otherSide.toUpperCase()}_HANDSHAKE_TRAFFIC_SECRET`) secret = Buffer.from(hex, "hex");
   });
   const screen = new HandshakeScreen({
-    opener: () => secret && recordOpener(socket.getCipher().standardName, secret),
+    opener: () => secret && recordDecrypter(socket.getCipher().standardName, secret),
     onCertificates: (chain) => {
-      const shown = readShown(chain);
+      const shown = readPresentedChain(chain);
       const refusal = shown.length === 0 ? `tls: ${otherSide} didn't provide a certificate` : judge?.refusalOf(shown);
       if (refusal !== undefined) throw new Error(refusal);
       if (judge) judged.set(socket, shown);

@@ -3,7 +3,7 @@ import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import { bufferedInput } from "../../ports/buffered-input.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { CLIENT, SERVER } from "../x509/certificate-chain.ts";
-import { CertificateJudge } from "../x509/verifier.ts";
+import { CertificateVerifier } from "../x509/verifier.ts";
 import { hostRefusal } from "../x509/certificate-names.ts";
 import { callerCheck, nameRefusal, type CertificateRules } from "../x509/certificate-rules.ts";
 import { guardRecords } from "./guard-records.ts";
@@ -29,14 +29,14 @@ export interface TlsFiles extends TlsProtocol, CertificateRules {
 export class ServerTls {
   readonly #material: FreshMaterial;
   readonly #asksForCertificates: boolean;
-  readonly #judge: CertificateJudge;
+  readonly #judge: CertificateVerifier;
   readonly #callerRefusal: ReturnType<typeof callerCheck>;
 
   /** Throws a TlsFileError. */
   constructor(files: TlsFiles, logger: Logger) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
     this.#material = new FreshMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, logger);
-    this.#judge = new CertificateJudge(this.#material, CLIENT);
+    this.#judge = new CertificateVerifier(this.#material, CLIENT);
     this.#callerRefusal = callerCheck(files);
     this.#asksForCertificates = clientCertAuth || trustedCaFile !== undefined;
   }
@@ -88,7 +88,7 @@ export function clientTls(
   const own =
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
   const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);
-  const judge = isVerified ? new CertificateJudge(material, SERVER) : undefined;
+  const judge = isVerified ? new CertificateVerifier(material, SERVER) : undefined;
   return (options) => {
     const secureContext = material.freshContext();
     // With an impossible path the socket fails at once. Naming a server on it would throw, and leave its error to nobody.

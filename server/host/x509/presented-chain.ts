@@ -27,7 +27,7 @@ const MAX_MODULUS_BYTES = 1025;
 const MAX_EXPONENT_BYTES = 4;
 
 /** Reads what a stranger has shown, in DER, at a bounded cost. Throws if it is refused. */
-export function readShown(chain: readonly Buffer[]): readonly Certificate[] {
+export function readPresentedChain(chain: readonly Buffer[]): readonly Certificate[] {
   if (isTooMuch(chain.slice(1)))
     throw new Error(
       "tls: too much follows the other side's own certificate: its file should hold only that and its issuers",

@@ -11,7 +11,7 @@ import type { FreshMaterial, TlsMaterial } from "../tls/tls-material.ts";
  * clusters run with (keys that are said to be for encipherment alone, an intermediate authority that is trusted without its
  * root, key identifiers that do not fit).
  */
-export class CertificateJudge {
+export class CertificateVerifier {
   readonly #material: FreshMaterial;
   readonly #purpose: Purpose;
   #known: TlsMaterial | undefined;

@@ -21,7 +21,7 @@ import { withServerName } from "./peer-server-name.ts";
 import { peerClientTls, peerServerTls, type PeerTlsSettings } from "./peer-tls.ts";
 import type { SmallAnswer } from "../pod/small-http.ts";
 
-export interface LogHostOptions {
+export interface PeerServerOptions {
   readonly config: Pick<Config, "listenPeerUrls">;
   readonly tls: PeerTlsSettings;
   readonly logger: Logger;
@@ -32,13 +32,13 @@ export interface LogHostOptions {
 }
 
 /** The peer port and the log of this process, in the thread that it is made in. */
-export class LogHost implements LogHome {
-  readonly #options: LogHostOptions;
+export class PeerServer implements LogHome {
+  readonly #options: PeerServerOptions;
   readonly #port: PeerPort;
   #isServed = false;
   #serving: { readonly raft: PeerHandler; readonly network: PeerNetwork } | undefined;
 
-  constructor(options: LogHostOptions) {
+  constructor(options: PeerServerOptions) {
     this.#options = options;
     this.#port = new PeerPort(options.config, options.logger, options.guard);
   }

@@ -1,17 +1,13 @@
 import type { HttpSources } from "../../gateway/http-handler.ts";
 import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import { nodeHttpSources } from "../node-services.ts";
-import type { Standing } from "./phase.ts";
+import type { Phase } from "./phase.ts";
 
 /**
  * What a supervised member says over plain HTTP on the client port, in every phase. It is alive as long as it can answer:
  * a restart would not bring a permit or a quorum sooner. It is ready when it serves.
  */
-export function memberHttpSources(
-  standing: () => Standing,
-  metrics: ScrapableMetrics,
-  etcdVersion: string,
-): HttpSources {
+export function memberHttpSources(standing: () => Phase, metrics: ScrapableMetrics, etcdVersion: string): HttpSources {
   const sources = (): HttpSources => {
     const now = standing();
     return now.kind === "running"

@@ -26,7 +26,7 @@ import type { ClientHttp } from "../listeners/client-http.ts";
 import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
 import type { LogHome } from "../log-home.ts";
 import { memberStartConfig } from "./member-start-config.ts";
-import type { Standing } from "./phase.ts";
+import type { Phase } from "./phase.ts";
 import { nodeIdentity } from "../node-identity.ts";
 import { callObservers, nodeMethods } from "../node-services.ts";
 import type { PeerTlsSettings } from "../listeners/peer-tls.ts";
@@ -71,7 +71,7 @@ export class MemberRun {
   readonly #folder: DataFolder;
   readonly #lock: DiskLock;
   #contents: VolumeContents;
-  #standing: Standing;
+  #standing: Phase;
   #node: Node | undefined;
   #isStopping = false;
 
@@ -93,7 +93,7 @@ export class MemberRun {
     return new MemberRun(options, folder, lock, await readVolume(nodeDisk, folder));
   }
 
-  get standing(): Standing {
+  get standing(): Phase {
     return this.#standing;
   }
 
@@ -345,7 +345,7 @@ function isClosed(volume: VolumeState, { mode }: Permit): boolean {
   return volume === "Owned" || (volume === "Foreign" && mode !== "Adopt");
 }
 
-function standingIn(taker: PermitTaker, contents: VolumeContents): Standing {
+function standingIn(taker: PermitTaker, contents: VolumeContents): Phase {
   const verdict = judgeVolume(taker, contents);
   if (verdict.kind !== "wait") return { kind: "starting", owner: verdict.owner, message: "the member is starting" };
   const { owner } = contents;

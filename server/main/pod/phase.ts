@@ -6,7 +6,7 @@ import { memberOf } from "../../volume/permitted-member.ts";
 import type { Pod, VolumeState } from "../../volume/volume.ts";
 
 /** How far a supervised member has come. */
-export type Standing =
+export type Phase =
   /** Nothing of it runs; `message` says what it waits for. */
   | {
       readonly kind: "waiting";
@@ -34,7 +34,7 @@ export interface IdentityAnswer extends Pod {
 }
 
 /** Who this pod is, whose its volume is, and what it waits for. */
-export function identityAnswer({ podName, podUid, clusterUid }: Pod, standing: Standing): IdentityAnswer {
+export function identityAnswer({ podName, podUid, clusterUid }: Pod, standing: Phase): IdentityAnswer {
   const pod = { podName, podUid, clusterUid };
   switch (standing.kind) {
     case "waiting":

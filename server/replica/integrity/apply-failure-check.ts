@@ -16,7 +16,7 @@ export class DivergenceError extends Error {
   override readonly name = "DivergenceError";
 }
 
-export interface EntryJuryOptions {
+export interface ApplyFailureCheckOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
@@ -31,14 +31,14 @@ export interface EntryJuryOptions {
  * Decides about an entry that a member cannot work out. If most voters cannot, either, it changes nothing anywhere and all
  * go on; whoever is alone with its outcome ends, before it writes or serves anything that the others do not have.
  */
-export class EntryJury {
-  readonly #options: EntryJuryOptions;
+export class ApplyFailureCheck {
+  readonly #options: ApplyFailureCheckOptions;
   /** The entry at which this member stands still. */
   #failing: Index | undefined;
   readonly #doubted = new Set<Index>();
   #isStopped = false;
 
-  constructor(options: EntryJuryOptions) {
+  constructor(options: ApplyFailureCheckOptions) {
     this.#options = options;
   }
 

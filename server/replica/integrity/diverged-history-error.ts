@@ -1,8 +1,8 @@
 import { ExplainedError } from "../../base/explained-error.ts";
 
 /** This member began with other data than its cluster: it must not go on, and nobody but a person can say which are right. */
-export class OtherDataError extends ExplainedError {
-  override readonly name = "OtherDataError";
+export class DivergedHistoryError extends ExplainedError {
+  override readonly name = "DivergedHistoryError";
 
   constructor() {
     super(

@@ -5,7 +5,7 @@ import { mustHold } from "./violation.ts";
 import { type OtherLife, type World, slotAt } from "./world.ts";
 
 /** What a step between two lives writes into the status, having read it in `cached`. */
-export function changeLife(world: World, step: ReplacingStep, cached: World): void {
+export function executeRestoreInPlace(world: World, step: ReplacingStep, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
       wantVolumes(world, step.volumes);

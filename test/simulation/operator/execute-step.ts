@@ -2,7 +2,7 @@ import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
 import { serves } from "../../../operator/plan/cluster/quorum.ts";
 import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
-import { changeLife, replaceDisk } from "./change-life.ts";
+import { executeRestoreInPlace, replaceDisk } from "./change-life.ts";
 import { fillVolume } from "./fill-volume.ts";
 import { observeWorld } from "./observe-world.ts";
 import { type MemberStep, changeMembers, isPrepared } from "./raft-model.ts";
@@ -144,7 +144,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "EndReplacement":
       return [
         write((world) => {
-          changeLife(world, step, cached);
+          executeRestoreInPlace(world, step, cached);
         }),
       ];
     case "CreateSeedClaim":

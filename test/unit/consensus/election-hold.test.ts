@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { NodeId } from "../../../server/base/ids.ts";
-import { Abstention } from "../../../server/consensus/election-hold.ts";
+import { ElectionHold } from "../../../server/consensus/election-hold.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { silentLogger } from "../../support/peer-member.ts";
@@ -10,16 +10,16 @@ function started(claimants: readonly NodeId[] | undefined) {
   const clock = new ManualClock();
   const warn = vi.fn<(message: string) => void>();
   const world = { hasHadLeader: false };
-  const abstention = new Abstention({
+  const electionHold = new ElectionHold({
     clock,
     logger: { ...silentLogger, warn },
     past: claimants && { claimants, advice: "ask a person" },
     hasHadLeader: () => world.hasHadLeader,
   });
   clock.every(100, () => {
-    abstention.look();
+    electionHold.look();
   });
-  return { clock, warn, world, abstention };
+  return { clock, warn, world, electionHold };
 }
 
 const HOUR_MS = 3_600_000;
@@ -31,24 +31,24 @@ test.each<[string, readonly NodeId[] | undefined, boolean, number, boolean]>([
   ["has a mark that somebody has damaged", [], false, HOUR_MS, true],
   ["has such a mark, and a leader", [], true, 100, false],
 ])("a member that %s", (_, claimants, hasHadLeader, afterMs, isOn) => {
-  const { clock, world, abstention } = started(claimants);
+  const { clock, world, electionHold } = started(claimants);
   world.hasHadLeader = hasHadLeader;
   clock.advance(afterMs);
-  expect(abstention.isOn).toBe(isOn);
+  expect(electionHold.isOn).toBe(isOn);
   for (const type of [MessageType.Vote, MessageType.PreVote, MessageType.TimeoutNow]) {
-    expect(abstention.refuses(type)).toBe(isOn);
+    expect(electionHold.refuses(type)).toBe(isOn);
   }
   for (const type of [MessageType.App, MessageType.Heartbeat, MessageType.Snap]) {
-    expect(abstention.refuses(type), "it can be led").toBe(false);
+    expect(electionHold.refuses(type), "it can be led").toBe(false);
   }
 });
 
 test("a member that ends elects nobody any more, though it has a leader", () => {
-  const { clock, world, abstention } = started(undefined);
+  const { clock, world, electionHold } = started(undefined);
   world.hasHadLeader = true;
-  abstention.end();
+  electionHold.end();
   clock.advance(HOUR_MS);
-  expect(abstention.isOn).toBe(true);
+  expect(electionHold.isOn).toBe(true);
 });
 
 test("the log says what is waited for and what to do, once a minute", () => {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { Awareness } from "../../../server/consensus/pause-detector.ts";
+import { PauseDetector } from "../../../server/consensus/pause-detector.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const TICK_MS = 100;
@@ -9,13 +9,13 @@ describe("a member that may have missed something", () => {
   let clock: ManualClock;
   let answers: PromiseWithResolvers<void>[];
   let happened: string[];
-  let awareness: Awareness;
+  let pauseDetector: PauseDetector;
 
   beforeEach(() => {
     clock = new ManualClock();
     answers = [];
     happened = [];
-    awareness = new Awareness({
+    pauseDetector = new PauseDetector({
       clock,
       tickMs: TICK_MS,
       hearCluster: () => {
@@ -26,26 +26,26 @@ describe("a member that may have missed something", () => {
       onStandstill: (stoodMs) => happened.push(`stood ${String(stoodMs)}`),
       onCurrent: (sinceMs) => happened.push(`current since ${String(clock.nowMs - sinceMs)}`),
     });
-    clock.every(TICK_MS, () => awareness.look());
+    clock.every(TICK_MS, () => pauseDetector.look());
   });
 
   test("is current as long as its ticks come", () => {
     clock.advance(10_000);
-    expect(awareness.isCurrent).toBe(true);
+    expect(pauseDetector.isCurrent).toBe(true);
     expect(answers).toEqual([]);
   });
 
   test("is not after a standstill, whoever asks first, until the cluster has been heard", async () => {
     clock.nowMs += 4000;
-    expect(awareness.isCurrent).toBe(false);
-    expect(awareness.stoodMs).toBe(4000);
+    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.stoodMs).toBe(4000);
     expect(happened).toEqual(["stood 4000"]);
     clock.advance(TICK_MS);
-    expect(awareness.isCurrent).toBe(false);
+    expect(pauseDetector.isCurrent).toBe(false);
     answers[0]?.resolve();
     await settle();
-    expect(awareness.isCurrent).toBe(true);
-    expect(awareness.stoodMs).toBe(0);
+    expect(pauseDetector.isCurrent).toBe(true);
+    expect(pauseDetector.stoodMs).toBe(0);
     expect(happened).toEqual(["stood 4000", "current since 4100"]);
   });
 
@@ -53,47 +53,47 @@ describe("a member that may have missed something", () => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + 60_000;
     clock.suspendedMs = () => 60_000;
-    expect(awareness.isCurrent).toBe(false);
-    expect(awareness.stoodMs).toBe(60_000);
+    expect(pauseDetector.isCurrent).toBe(false);
+    expect(pauseDetector.stoodMs).toBe(60_000);
     expect(happened).toEqual(["stood 0"]);
   });
 
   test.each([60_000, -60_000])("takes a calendar that is set by %d ms for no standstill", (stepMs) => {
     const unixMs = clock.unixMs.bind(clock);
     clock.unixMs = () => unixMs() + stepMs;
-    expect(awareness.isCurrent).toBe(true);
+    expect(pauseDetector.isCurrent).toBe(true);
     expect(answers).toEqual([]);
   });
 
   test("asks again when nobody answers", async () => {
     clock.nowMs += 4000;
-    awareness.look();
+    pauseDetector.look();
     answers[0]?.reject(new Error("no leader"));
     await settle();
     clock.advance(TICK_MS);
     await settle();
     expect(answers).toHaveLength(2);
-    expect(awareness.isCurrent).toBe(false);
+    expect(pauseDetector.isCurrent).toBe(false);
   });
 
   test("does not take an answer from before the last standstill", async () => {
     clock.nowMs += 4000;
-    awareness.look();
+    pauseDetector.look();
     clock.nowMs += 2000;
-    awareness.look();
+    pauseDetector.look();
     answers[0]?.resolve();
     await settle();
-    expect(awareness.isCurrent).toBe(false);
+    expect(pauseDetector.isCurrent).toBe(false);
     answers[1]?.resolve();
     await settle();
-    expect(awareness.isCurrent).toBe(true);
+    expect(pauseDetector.isCurrent).toBe(true);
   });
 
   test("is not current in a new office either", async () => {
-    awareness.doubt();
-    expect([awareness.isCurrent, awareness.stoodMs]).toEqual([false, 0]);
+    pauseDetector.doubt();
+    expect([pauseDetector.isCurrent, pauseDetector.stoodMs]).toEqual([false, 0]);
     answers[0]?.resolve();
     await settle();
-    expect(awareness.isCurrent).toBe(true);
+    expect(pauseDetector.isCurrent).toBe(true);
   });
 });

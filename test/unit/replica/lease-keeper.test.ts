@@ -221,16 +221,16 @@ function confirmation(): { isCurrent: boolean; readonly look: () => void } {
 }
 
 test("a leader that has not heard from the cluster revokes nothing, and what it could not hear does not count", () => {
-  const awareness = confirmation();
-  const setup = setUp({}, { leadership: new Leadership(awareness) });
+  const pauseDetector = confirmation();
+  const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup);
   setup.clock.advance(5000);
   const stoodSinceMs = setup.clock.nowMs;
-  awareness.isCurrent = false;
+  pauseDetector.isCurrent = false;
   setup.clock.advance(20_000);
   expect(setup.proposed).toEqual([]);
-  awareness.isCurrent = true;
+  pauseDetector.isCurrent = true;
   setup.keeper.postpone(stoodSinceMs);
   setup.clock.advance(5000);
   expect(setup.proposed).toEqual([]);
@@ -283,17 +283,17 @@ test("a leader that does not get on with applying says so", async () => {
 });
 
 test("a renewal at a leader in doubt waits until it knows whether it leads", async () => {
-  const awareness = confirmation();
-  const setup = setUp({}, { leadership: new Leadership(awareness) });
+  const pauseDetector = confirmation();
+  const setup = setUp({}, { leadership: new Leadership(pauseDetector) });
   setup.machine.apply({ leaseGrant: { ID: 7n, TTL: 10n } });
   lead(setup);
-  awareness.isCurrent = false;
+  pauseDetector.isCurrent = false;
   const kept = setup.keeper.renewHere(7n, MEMBER_ITSELF);
   await settle();
-  awareness.isCurrent = true;
+  pauseDetector.isCurrent = true;
   setup.clock.advance(50);
   expect(await kept).toBe(10);
-  awareness.isCurrent = false;
+  pauseDetector.isCurrent = false;
   const lost = expect(setup.keeper.renewHere(7n, MEMBER_ITSELF)).rejects.toThrow("not-primary-lessor");
   await settle();
   lead(setup, OTHER);

@@ -6,7 +6,7 @@ import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
-import { votersOf, type LookedAt } from "./probe-members.ts";
+import { votersOf, type ProbedPod } from "./probe-members.ts";
 import { podModes, wantedTls } from "../../tls/observe-tls.ts";
 import type { RecentAnswers } from "../../recent-answers.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
@@ -34,7 +34,7 @@ export async function observeAuth(
   { clock, informers, clients, memory }: AuthPorts,
   cluster: EtcdCluster,
   objects: Pick<ClusterObjects, "pods" | "statefulSet" | "claims">,
-  looks: readonly LookedAt[],
+  looks: readonly ProbedPod[],
 ): Promise<Authentication | undefined> {
   const { spec, metadata, status } = cluster;
   const wanted = spec.auth?.enabled;
@@ -71,7 +71,7 @@ export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined)
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isOn } } };
 }
 
-async function ask(clients: MemberClients, looks: readonly LookedAt[]): Promise<boolean | undefined> {
+async function ask(clients: MemberClients, looks: readonly ProbedPod[]): Promise<boolean | undefined> {
   const endpoints = votersOf(looks);
   if (endpoints.length === 0) return undefined;
   const answer = await isAuthEnabled(clients.of(...endpoints));

@@ -16,11 +16,11 @@ import {
   type ClusterObjects,
   type StoredPod,
 } from "../cluster-objects.ts";
-import { observedPart } from "../owned-objects.ts";
+import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { isRestricted } from "../is-restricted.ts";
-import { leftObjects } from "./orphaned-objects.ts";
-import { lookAtPod, readMembers } from "./probe-members.ts";
+import { orphanedObjects } from "./orphaned-objects.ts";
+import { probePod, readMembers } from "./probe-members.ts";
 import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeFilling } from "./observe-filling.ts";
@@ -34,7 +34,7 @@ import { podCreationTrouble } from "./pod-creation-trouble.ts";
 import type { RecentAnswers } from "../../recent-answers.ts";
 import type { RefusalMemory } from "../refusal-memory.ts";
 import type { SilenceMemory } from "../silence-memory.ts";
-import { wantedParts } from "../desired-objects.ts";
+import { desiredObjects } from "../desired-objects.ts";
 
 /** An observation, and the objects that it was made of. */
 export interface Observed {
@@ -62,7 +62,7 @@ export async function observeCluster(
   const clients = clusterClients(world, cluster);
   const ports = { askPeer: clusterPeers(world, cluster), releases: world.releases, members: clients };
   const looks = await Promise.all(
-    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await lookAtPod(ports, pod) })),
+    objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(ports, pod) })),
   );
   const members = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
   const auth = await observeAuth({ ...world, clients, memory: authentication }, cluster, objects, looks);
@@ -79,14 +79,14 @@ export async function observeCluster(
   const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
   const outside = observeOutside(world, cluster, objects);
   const tls = observedTls(world, cluster, objects);
-  const parts = wantedParts(world, cluster, objects, {
+  const parts = desiredObjects(world, cluster, objects, {
     change,
     minAvailable,
     isRestricted: restricted,
     outside,
     tlsMode: tls.mode,
   });
-  const partStates = parts.map((part) => observedPart(world, cluster, part, objects.secrets.layout));
+  const partStates = parts.map((part) => observeOwnedObject(world, cluster, part, objects.secrets.layout));
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
   const observation: Observation = {
     nowMs,
@@ -114,7 +114,7 @@ export async function observeCluster(
     ...(replacement && { replacement }),
     ...(recovery && { recovery }),
     objects: partStates,
-    leftObjects: leftObjects(world, cluster).map(({ label }) => label),
+    orphanedObjects: orphanedObjects(world, cluster).map(({ label }) => label),
     refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };

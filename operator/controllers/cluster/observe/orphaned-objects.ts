@@ -25,7 +25,7 @@ import { BY_CLUSTER } from "../../informers.ts";
 import { isOwnerless } from "../../own-object.ts";
 
 /** An object that an earlier EtcdCluster of the same name has left. */
-export interface LeftObject {
+export interface OrphanedObject {
   /** Its kind and name. */
   readonly label: string;
   /** Makes it the cluster's, or deletes it so that the cluster can create its own. */
@@ -36,7 +36,7 @@ export interface LeftObject {
  * What `--cascade=orphan` or a restore of the namespace has left without an owner. The StatefulSet and its pods are replaced: they
  * name the former UID in fields that cannot change. Deleting them keeps the claims.
  */
-export function leftObjects(world: ControllerWorld, cluster: EtcdCluster): readonly LeftObject[] {
+export function orphanedObjects(world: ControllerWorld, cluster: EtcdCluster): readonly OrphanedObject[] {
   const { informers } = world;
   const { name, uid } = cluster.metadata;
   const ownerless = <T extends KubeObject>(informer: Informer<T>): readonly T[] =>
@@ -73,7 +73,7 @@ function toOwn<T extends KubeObject>(
   cluster: EtcdCluster,
   { kind, informer }: { readonly kind: ResourceKind<T>; readonly informer: Informer<T> },
   { metadata: { name, namespace = "", resourceVersion, ownerReferences = [] } }: T,
-): LeftObject {
+): OrphanedObject {
   const patch = { metadata: { resourceVersion, ownerReferences: [...ownerReferences, ownerReference(cluster)] } };
   return {
     label: `${kind.kind} ${name}`,
@@ -81,7 +81,7 @@ function toOwn<T extends KubeObject>(
   };
 }
 
-function toDelete({ client }: ControllerWorld, kind: ResourceKind, object: KubeObject): LeftObject {
+function toDelete({ client }: ControllerWorld, kind: ResourceKind, object: KubeObject): OrphanedObject {
   return {
     label: `${kind.kind} ${object.metadata.name}`,
     take: () => deleteObject(client, kind, object, "same-object", { propagation: "Background" }),

@@ -31,7 +31,7 @@ export interface MemberPorts extends Pick<ControllerWorld, "askPeer" | "releases
 }
 
 /** What the process in a pod says of itself. What another pod says that has got its address meanwhile does not count. */
-export async function lookAtPod({ members, askPeer, releases }: MemberPorts, pod: StoredPod): Promise<Process> {
+export async function probePod({ members, askPeer, releases }: MemberPorts, pod: StoredPod): Promise<Process> {
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
   if (peer === undefined || client === undefined) return { kind: "Unreachable" };
@@ -72,7 +72,7 @@ function runningProcess({ memberId, etcdClusterId, plainConnections }: Identity,
 }
 
 /** A pod with what its process says. */
-export interface LookedAt {
+export interface ProbedPod {
   readonly pod: StoredPod;
   readonly process: Process;
 }
@@ -84,7 +84,7 @@ export interface LookedAt {
 export async function readMembers(
   clients: MemberClients,
   address: ClusterAddress,
-  looks: readonly LookedAt[],
+  looks: readonly ProbedPod[],
   clusterId: HexId | undefined,
 ): Promise<readonly Member[] | undefined> {
   const endpoints = votersOf(looks, clusterId);
@@ -99,7 +99,7 @@ export async function readMembers(
 }
 
 /** Where voters that run take clients, the healthy ones first; with an id only those of that cluster. */
-export function votersOf(looks: readonly LookedAt[], clusterId?: HexId): readonly string[] {
+export function votersOf(looks: readonly ProbedPod[], clusterId?: HexId): readonly string[] {
   const running = looks.flatMap(({ pod, process }) => {
     const at = clientEndpoint(pod);
     const isAsked =

@@ -6,11 +6,11 @@ import { finalBackup, survivorBackup, type RequestedBackup } from "../../../reso
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { changeLife, isReplacingStep } from "./restore-in-place.ts";
+import { executeRestoreInPlace, isReplacingStep } from "./restore-in-place.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
-import { fillSeed, isFillingStep } from "./restore-seed-volume.ts";
+import { restoreSeedVolume, isFillingStep } from "./restore-seed-volume.ts";
 import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
-import { latch } from "./record-status.ts";
+import { recordStatus } from "./record-status.ts";
 import { changeMembers, DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
@@ -26,8 +26,8 @@ export async function executeStep(
   step: Step,
   observed: Observed,
 ): Promise<StepOutcome> {
-  if (isFillingStep(step)) return fillSeed(world, cluster, step, observed);
-  if (isReplacingStep(step)) return changeLife(world, cluster, step);
+  if (isFillingStep(step)) return restoreSeedVolume(world, cluster, step, observed);
+  if (isReplacingStep(step)) return executeRestoreInPlace(world, cluster, step);
   switch (step.kind) {
     case "None":
     case "Wait":
@@ -49,11 +49,14 @@ export async function executeStep(
     case "GrantSeed":
       return foundCluster(world, cluster, step, observed);
     case "LatchSeedStarted":
-      await latch(world, cluster, startedSeed(cluster));
+      await recordStatus(world, cluster, startedSeed(cluster));
       await failpoint("after-latch-seed-started");
       return DONE;
     case "LatchCluster":
-      await latch(world, cluster, { clusterID: step.clusterId, ...(cluster.status?.seed && startedSeed(cluster)) });
+      await recordStatus(world, cluster, {
+        clusterID: step.clusterId,
+        ...(cluster.status?.seed && startedSeed(cluster)),
+      });
       await failpoint("after-latch-cluster");
       return DONE;
     case "GrantJoin": {
@@ -105,7 +108,7 @@ async function foundCluster(
   { objects }: Observed,
 ): Promise<StepOutcome> {
   const seed = { podUid: step.podUid, grantedAt: timestamp(world.clock.unixMs()), started: false };
-  const latched = await latch(world, cluster, { seed });
+  const latched = await recordStatus(world, cluster, { seed });
   await failpoint("after-latch-seed");
   await grantSeed(world, latched, step, objects);
   await failpoint("after-grant-seed");

@@ -18,11 +18,11 @@ import type {
 } from "../../../plan/cluster/step.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { FINALIZERS, LABELS } from "../../../types/names.ts";
-import { applyPart } from "../owned-objects.ts";
+import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { FormerObjectError } from "../../foreign-object-error.ts";
 import { kubeletTrouble } from "../../kubelet-trouble.ts";
-import { leftObjects } from "../observe/orphaned-objects.ts";
+import { orphanedObjects } from "../observe/orphaned-objects.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { patchClaim } from "./patch-claim.ts";
@@ -54,7 +54,7 @@ export async function changeObjects(
       return DONE;
     case "ApplyObject": {
       const part = observed.parts.find(({ kind, name }) => kind === step.object && name === step.name);
-      const outcome = part ? await afterFormer(() => applyPart(world, cluster, part)) : DONE;
+      const outcome = part ? await afterFormer(() => applyOwnedObject(world, cluster, part)) : DONE;
       await failpoint("after-apply-object");
       return outcome;
     }
@@ -69,7 +69,7 @@ export async function changeObjects(
       return outcome;
     }
     case "TakeObjects":
-      for (const { take } of leftObjects(world, cluster)) await take();
+      for (const { take } of orphanedObjects(world, cluster)) await take();
       return DONE;
     case "DeleteBackup": {
       const backup = world.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name: step.name }));

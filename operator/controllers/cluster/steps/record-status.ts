@@ -8,7 +8,7 @@ import type { ControllerWorld } from "../../controller-world.ts";
  * Writes a part of a cluster's status, under the very version of the object that was decided on: if anything else has
  * changed it, this fails with Conflict, and whatever was to follow does not happen.
  */
-export function latch(
+export function recordStatus(
   { client, informers }: ControllerWorld,
   cluster: EtcdCluster,
   part: Partial<EtcdClusterStatus>,

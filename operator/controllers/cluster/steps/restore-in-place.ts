@@ -28,7 +28,7 @@ export function isReplacingStep(step: Step): step is ReplacingStep {
 }
 
 /** Does one of them. */
-export async function changeLife(
+export async function executeRestoreInPlace(
   world: ControllerWorld,
   cluster: EtcdCluster,
   step: ReplacingStep,

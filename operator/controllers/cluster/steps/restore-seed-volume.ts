@@ -20,7 +20,7 @@ import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
-import { latch } from "./record-status.ts";
+import { recordStatus } from "./record-status.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { restoreJobOf } from "../observe/observe-filling.ts";
@@ -43,7 +43,7 @@ export function isFillingStep(step: Step): step is FillingStep {
 }
 
 /** Does one of them; every one may be repeated. */
-export async function fillSeed(
+export async function restoreSeedVolume(
   world: ControllerWorld,
   cluster: EtcdCluster,
   step: FillingStep,
@@ -106,7 +106,7 @@ async function markFilled(
 ): Promise<void> {
   // First: the member may serve, and lose its disk, before it is ever looked at.
   if (revision !== undefined && revision > (cluster.status?.highestRevision ?? 0))
-    await latch(world, cluster, { highestRevision: revision });
+    await recordStatus(world, cluster, { highestRevision: revision });
   const annotations = {
     [ANNOTATIONS.restoredFor]: lifeOf(cluster),
     ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),

@@ -4,7 +4,7 @@ import { wantedRelease } from "../../../resources/etcd-release.ts";
 import { statefulSet } from "../../../resources/stateful-set.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { adoptedRecord } from "../claim-records.ts";
-import { applyPart } from "../owned-objects.ts";
+import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
@@ -32,7 +32,7 @@ export async function scaleStatefulSet(
         release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
       },
     });
-    return applyPart(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
+    return applyOwnedObject(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
   }
   if (live.spec?.replicas === replicas) return;
   const { namespace = "", name, resourceVersion } = live.metadata;

@@ -33,10 +33,10 @@ export function adopt(observation: Observation): Decision | undefined {
  * names the claims, nothing is touched: the former pods may still serve.
  */
 export function adoptObjects(observation: Observation): Decision | undefined {
-  const { leftObjects = [], claims, latched } = observation;
-  if (leftObjects.length === 0) return undefined;
+  const { orphanedObjects = [], claims, latched } = observation;
+  if (orphanedObjects.length === 0) return undefined;
   if (claims.some((claim) => isMeant(observation, claim)))
-    return take(observation, { kind: "TakeObjects" }, `taking over ${leftObjects.join(", ")}`);
+    return take(observation, { kind: "TakeObjects" }, `taking over ${orphanedObjects.join(", ")}`);
   if (latched.clusterId !== undefined || formerUids(claims).length === 0) return undefined;
   return observation.cluster.adopt === undefined ? adviseAdoption(observation) : gather(observation);
 }

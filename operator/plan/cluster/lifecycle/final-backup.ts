@@ -1,7 +1,7 @@
 import { claimName } from "../../../types/names.ts";
 import { act, operation, RETRY_MS, wait } from "../decide.ts";
 import type { Decision } from "../decision.ts";
-import { isHeldBack } from "../refusal-backoff.ts";
+import { isBackingOff } from "../refusal-backoff.ts";
 import { podAt } from "../member-pod.ts";
 import type { Claim, Deletion, DeletionBackup, Observation } from "../observation.ts";
 import { majority } from "../quorum.ts";
@@ -86,7 +86,7 @@ function finish(observation: Observation, deletion: Deletion, final: DeletionBac
   if (final.state === "Pending" || final.state === "Blocked") return follow(observation, final);
   if (final.state !== "Whole") return failed(describe(final));
   const name = deletion.volumeBackups.find(({ terminating }) => !terminating)?.name;
-  if (name === undefined || isHeldBack(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
+  if (name === undefined || isBackingOff(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
   const message = `deleting EtcdBackup ${name}, which only served to compare the volumes`;
   return attempt(observation, deletion, { kind: "DeleteBackup", name }, message);
 }

@@ -6,7 +6,7 @@ import type { Quorate } from "../quorum.ts";
 import { voters } from "../quorum.ts";
 
 /** Changes of members that somebody else has begun, or that nobody can see the end of: no other one begins before. */
-export function othersChanges(observation: Quorate): Decision | undefined {
+export function foreignChanges(observation: Quorate): Decision | undefined {
   const { members, latched, cluster } = observation;
   const learner = members.find(({ ordinal, isLearner }) => ordinal === undefined && isLearner);
   if (learner) return foreign(observation, learner);
@@ -21,7 +21,7 @@ export function othersChanges(observation: Quorate): Decision | undefined {
  * A voter that is no pod of ours. What is broken is mended beside it, but nothing that could cost the quorum is begun: nobody
  * here can tell whether it is well.
  */
-export function strangers(observation: Quorate): Decision | undefined {
+export function foreignMembers(observation: Quorate): Decision | undefined {
   const stranger = observation.members.find(({ ordinal }) => ordinal === undefined);
   return stranger && foreign(observation, stranger);
 }

@@ -1,16 +1,16 @@
 import { expect, test, vi } from "vitest";
-import type { latch as latchForReal } from "../../../../operator/controllers/cluster/steps/record-status.ts";
+import type { recordStatus as recordForReal } from "../../../../operator/controllers/cluster/steps/record-status.ts";
 import type { scheduledBackup as scheduledForReal } from "../../../../operator/resources/requested-backup.ts";
 import { course, killedAtEach } from "./course.ts";
 import { SITUATIONS } from "./situations.ts";
 
 // Nobody would notice either of these, if no operator ever died.
 vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
-  const { latch } = await original<{ latch: typeof latchForReal }>();
+  const { recordStatus } = await original<{ recordStatus: typeof recordForReal }>();
   return {
     /** Says of the seed that it has started as soon as it is chosen. */
-    latch: (...[world, cluster, part]: Parameters<typeof latchForReal>) =>
-      latch(world, cluster, part.seed ? { ...part, seed: { ...part.seed, started: true } } : part),
+    recordStatus: (...[world, cluster, part]: Parameters<typeof recordForReal>) =>
+      recordStatus(world, cluster, part.seed ? { ...part, seed: { ...part.seed, started: true } } : part),
   };
 });
 vi.mock("../../../../operator/resources/requested-backup.ts", async (original) => {

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { noRoom, SPARE_BYTES, sparedDisk, SpareRoom } from "../../../../server/host/disk/reserved-space.ts";
+import { noRoom, RESERVED_BYTES, diskWithReserve, ReservedSpace } from "../../../../server/host/disk/reserved-space.ts";
 import type { Disk } from "../../../../server/ports/disk.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
@@ -29,11 +29,11 @@ function fullWhile(isFull: (path: string) => boolean): Disk {
 test("the log takes the room that was kept for it once the disk is full, and fails when that is used up", async () => {
   const folder = tempFolder();
   const path = join(folder, "spare");
-  const spare = new SpareRoom(nodeDisk, [folder], logger);
+  const spare = new ReservedSpace(nodeDisk, [folder], logger);
   expect(await spare.secure()).toBe(true);
-  expect(statSync(path).size).toBe(SPARE_BYTES);
+  expect(statSync(path).size).toBe(RESERVED_BYTES);
 
-  const segment = await sparedDisk(
+  const segment = await diskWithReserve(
     fullWhile(() => existsSync(path)),
     spare,
   ).open(join(folder, "0.wal"), "create");
@@ -41,7 +41,7 @@ test("the log takes the room that was kept for it once the disk is full, and fai
   expect([existsSync(path), await segment.size()]).toEqual([false, 100]);
   await segment.close();
 
-  const last = await sparedDisk(
+  const last = await diskWithReserve(
     fullWhile(() => true),
     spare,
   ).open(join(folder, "1.wal"), "create");
@@ -53,7 +53,7 @@ test("the log takes the room that was kept for it once the disk is full, and fai
 test("a disk that fills up while the room is taken gets back what was taken; another volume's room can still be released", async () => {
   const [roomy, full] = [join(tempFolder(), "spare"), join(tempFolder(), "spare")];
   const disk = fullWhile((path) => path === full && statSync(path).size > 0);
-  const spare = new SpareRoom(disk, [dirname(roomy), dirname(full)], logger);
+  const spare = new ReservedSpace(disk, [dirname(roomy), dirname(full)], logger);
   expect(await spare.secure()).toBe(false);
   expect([existsSync(roomy), existsSync(full)]).toEqual([true, false]);
   await spare.release();
@@ -63,10 +63,10 @@ test("a disk that fills up while the room is taken gets back what was taken; ano
 test("the log goes on when the store has met the full disk a moment before it, and releases the room", async () => {
   const folder = tempFolder();
   const slow: Disk = { ...nodeDisk, remove: (path) => sleep(20).then(() => nodeDisk.remove(path)) };
-  const spare = new SpareRoom(slow, [folder], logger);
+  const spare = new ReservedSpace(slow, [folder], logger);
   await spare.secure();
   const disk = fullWhile(() => existsSync(join(folder, "spare")));
-  const segment = await sparedDisk(disk, spare).open(join(folder, "0.wal"), "create");
+  const segment = await diskWithReserve(disk, spare).open(join(folder, "0.wal"), "create");
   await Promise.all([spare.release(), segment.write([new Uint8Array(100)], 0)]);
   expect(await segment.size()).toBe(100);
   await segment.close();

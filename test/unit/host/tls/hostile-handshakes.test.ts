@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { paceRecords } from "../../../../server/host/tls/pace-records.ts";
-import { readShown } from "../../../../server/host/x509/presented-chain.ts";
+import { readPresentedChain } from "../../../../server/host/x509/presented-chain.ts";
 import { clientTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
 import {
   compressedKey,
@@ -177,12 +177,12 @@ test.each<SecureContextOptions>([
 
 test("purposes that cannot be read are not taken for any purpose", () => {
   const bytes = Buffer.from(forge(member, root, [BROKEN_PURPOSES]).replaceAll(/-.*-/g, ""), "base64");
-  expect(() => readShown([bytes])).toThrow("invalid extended key usages");
+  expect(() => readPresentedChain([bytes])).toThrow("invalid extended key usages");
 });
 
 test("a negative serial number is refused", () => {
   const hex = Buffer.from(GOOD.replaceAll(/-.*-/g, ""), "base64").toString("hex");
-  expect(() => readShown([Buffer.from(hex.replace("a003020102020105", "a003020102020185"), "hex")])).toThrow(
+  expect(() => readPresentedChain([Buffer.from(hex.replace("a003020102020105", "a003020102020185"), "hex")])).toThrow(
     "negative serial",
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { identityAnswer, type Standing } from "../../../../server/main/pod/phase.ts";
+import { identityAnswer, type Phase } from "../../../../server/main/pod/phase.ts";
 import type { Node } from "../../../../server/node/node.ts";
 import { permittedMember } from "../../../../server/volume/permitted-member.ts";
 import { hexId } from "../../../../server/base/ids.ts";
@@ -8,7 +8,7 @@ import { JOIN, NEW, RAN_HERE, TAKER } from "../../volume/permit-table.ts";
 const POD = { podName: "x-0", podUid: "p1", clusterUid: "u" };
 const founder = permittedMember(NEW);
 
-test.each<[string, Standing, object]>([
+test.each<[string, Phase, object]>([
   [
     "an empty volume",
     { kind: "waiting", volume: "Empty", message: "waits", member: undefined },

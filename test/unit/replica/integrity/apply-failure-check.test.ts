@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DivergenceError, EntryJury } from "../../../../server/replica/integrity/apply-failure-check.ts";
+import { DivergenceError, ApplyFailureCheck } from "../../../../server/replica/integrity/apply-failure-check.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import type { EntryOutcome, PeerCalls } from "../../../../server/ports/network.ts";
@@ -9,7 +9,7 @@ import { MemoryStore } from "../../../../server/backend/memory-store.ts";
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 /** Member 1 of three, or of as many as there are answers; one list of answers for each of the others. */
-function jury(...others: readonly (readonly EntryOutcome[])[]) {
+function failureCheck(...others: readonly (readonly EntryOutcome[])[]) {
   const machine = new TestMachine();
   const failures: unknown[] = [];
   const voters = [1n, ...others.map((_, at) => BigInt(at + 2))];
@@ -23,7 +23,7 @@ function jury(...others: readonly (readonly EntryOutcome[])[]) {
   const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const replica = { machine: machine.machine, store: new MemoryStore(), storeFolder: "", confState } as Replica;
   replica.machine.membership.member = (id) => ({ peerUrls: [String(id - 2n)] }) as never;
-  const subject = new EntryJury({
+  const subject = new ApplyFailureCheck({
     selfId: 1n,
     replica,
     logger,
@@ -44,14 +44,14 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "passed over" | "alone"
   ["one of three, the others have applied it", [["applied"], ["pending", "applied"]], "alone"],
   ["one of three, the others differ", [["applied"], ["pending", "failed"]], "passed over"],
 ])("%s with an entry that it cannot work out", async (_, others, expected) => {
-  const { subject } = jury(...others);
+  const { subject } = failureCheck(...others);
   const end = subject.passOver(7, new Error("a bug"));
   if (expected === "alone") await expect(end).rejects.toThrow(DivergenceError);
   else await end;
 });
 
 test("a member that has applied what most others could not ends, and does not start again on that data", async () => {
-  const { subject, machine, failures } = jury(["failed"], ["failed"]);
+  const { subject, machine, failures } = failureCheck(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
   expect(subject.answer(3)).toBe("pending");
   expect(subject.answer(2)).toBe("applied");
@@ -61,7 +61,7 @@ test("a member that has applied what most others could not ends, and does not st
 });
 
 test("a member that is asked by one that is alone with its bug goes on", async () => {
-  const { subject, machine, failures } = jury(["failed"], ["applied"]);
+  const { subject, machine, failures } = failureCheck(["failed"], ["applied"]);
   machine.put("a", "1");
   expect(subject.answer(1)).toBe("applied");
   await new Promise((resolve) => {

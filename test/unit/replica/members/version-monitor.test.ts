@@ -26,7 +26,7 @@ function answer(etcdserver: string, kvorum?: string): PeerVersion {
 function monitorWith(
   answers: readonly (PeerVersion | undefined)[],
   names: readonly string[] = ["m1", "m2", "m3"],
-  awareness?: ConstructorParameters<typeof Leadership>[0],
+  pauseDetector?: ConstructorParameters<typeof Leadership>[0],
 ) {
   const { machine } = new TestMachine({ compatibility: COMPATIBILITIES["3.6"] });
   names.forEach((name, position) => {
@@ -45,7 +45,7 @@ function monitorWith(
   const calls = { version } as unknown as PeerCalls;
   const proposed: (string | undefined)[] = [];
   const jobs: (boolean | undefined)[] = [];
-  const leadership = new Leadership(awareness);
+  const leadership = new Leadership(pauseDetector);
   const propose = async (command: Command) => {
     if (command.downgradeInfoSet) jobs.push(command.downgradeInfoSet.enabled);
     else proposed.push(command.clusterVersionSet?.ver);
@@ -74,10 +74,10 @@ describe("the cluster's version", () => {
   });
 
   test("is decided as soon as a new leader is confirmed, also if it asks the others just then", async () => {
-    const awareness = { isCurrent: false, look: () => undefined };
-    const { monitor, leadership, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")], undefined, awareness);
+    const pauseDetector = { isCurrent: false, look: () => undefined };
+    const { monitor, leadership, proposed } = monitorWith([answer("3.6.1"), answer("3.6.1")], undefined, pauseDetector);
     leadership.update(1n, true, 0);
-    awareness.isCurrent = true;
+    pauseDetector.isCurrent = true;
     monitor.onOffice();
     expect(proposed).toEqual([]);
     await turn();
