@@ -1,3 +1,4 @@
+// The worker thread of `password-hasher`: runs one bcrypt job per message and posts the result back.
 import { parentPort } from "node:worker_threads";
 import { compareSync, genSaltSync, hashSync } from "bcryptjs";
 import { must } from "../../base/assert.ts";

@@ -46,8 +46,8 @@ interface Waiting {
 }
 
 /**
- * Bcrypt in threads of its own: its JavaScript would hold the event loop for tens of milliseconds at a time. They start
- * when they are needed and do not keep the process alive.
+ * Hashes and compares passwords with bcrypt in a pool of worker threads. On the event loop, bcrypt's JavaScript would
+ * block for tens of milliseconds at a time. The threads start on demand and do not keep the process alive.
  */
 export class WorkerPasswordHasher implements PasswordHasher {
   readonly #cost: number;

@@ -3,7 +3,7 @@ import { createPublicKey, verify, type KeyObject } from "node:crypto";
 /** Bytes of an ed25519 public key (RFC 8032). */
 const KEY_BYTES = 32;
 
-/** The operator's public key: tells its permits from anybody else's. */
+/** The operator's Ed25519 public key. A member uses it to verify that the operator signed a permit. */
 export class PermitKey {
   readonly #key: KeyObject;
 

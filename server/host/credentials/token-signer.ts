@@ -40,7 +40,7 @@ interface KnownToken {
   readonly expirySeconds: number | undefined;
 }
 
-/** JSON Web Tokens (RFC 7519) with etcd's claims: username, revision and exp. */
+/** Signs and verifies auth tokens as JSON Web Tokens (RFC 7519) with etcd's claims: username, revision and exp. */
 export class JwtSigner implements TokenSigner {
   readonly #method: string;
   readonly #keys: Keys;

@@ -5,8 +5,9 @@ import { after } from "../../timers/after.ts";
 const LOOK_MS = 10_000;
 
 /**
- * Complains for as long as a folder is gone that this process writes to, or another one stands in its place. Its open files
- * take everything, so nothing else would tell until they are closed, and all in them is lost.
+ * Polls the folders that this process writes to, and logs an error for as long as one is missing or has been replaced.
+ * Writes to open files still succeed in that state, so nothing else would reveal it until the files are closed and
+ * their data is lost.
  */
 export async function watchFolders(folders: readonly string[], logger: Logger, everyMs = LOOK_MS): Promise<void> {
   const known = await Promise.all(folders.map(identityOf));

@@ -4,7 +4,10 @@ import { DiskError } from "../../ports/disk-error.ts";
 /** LevelDB needs a few new files to open again. */
 const LEAST_FREE_FILES = 16;
 
-/** Bytes that a process without special rights can still write to the file system of a folder; 0 if it is running out of inodes. */
+/**
+ * The free space, in bytes, that an unprivileged process can use on a folder's file system. Returns 0 if the file
+ * system is almost out of inodes.
+ */
 export async function freeBytes(folder: string): Promise<number> {
   try {
     const { bavail, bsize, files, ffree } = await statfs(folder);

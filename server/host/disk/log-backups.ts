@@ -25,8 +25,8 @@ const compressing = new Set<string>();
 let lastCompressed = Promise.resolve();
 
 /**
- * Puts a log file aside under its time, `name-2006-01-02T15-04-05.000.ext`, and removes older ones. They are compressed later, in
- * the background: 100 MB take seconds.
+ * Rotates a log file: renames it to `name-2006-01-02T15-04-05.000.ext` and deletes the backups that the rules do not
+ * keep. Compression runs later in the background, because 100 MB take seconds.
  */
 export function putAside(path: string, rules: BackupRules, now: Date): void {
   const { folder, stem, extension } = partsOf(path);

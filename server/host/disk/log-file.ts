@@ -8,9 +8,9 @@ export interface LogFileRotation extends BackupRules {
 }
 
 /**
- * A file that lines are appended to, synchronously: a line that explains an exit must not be lost in it. With `rotation`
- * it is put aside as it grows, as etcd does it (lumberjack). The libraries that rotate write from a worker or a stream,
- * and would lose the last lines of a process that ends at once.
+ * An output file of the logger. Lines are appended synchronously, so the line that explains an exit is not lost. With
+ * `rotation`, the file is rotated by size, as etcd does with lumberjack. The existing rotation libraries write from a
+ * worker or a stream, and would lose the last lines of a process that exits abruptly.
  */
 export class LogFile {
   readonly #path: string;

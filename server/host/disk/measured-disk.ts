@@ -13,7 +13,10 @@ export interface DiskMeasures {
 /** The log's files, and not those that are only being prepared. */
 const SEGMENT = ".wal";
 
-/** A disk that measures what the log in `folder` does with it; everything else passes through. */
+/**
+ * Wraps a disk to record the write latency, sync latency and bytes written of the WAL segments in `folder`. All other
+ * calls pass through.
+ */
 export function measuredDisk(disk: Disk, folder: string, measures: DiskMeasures): Disk {
   return {
     ...methodsOf(disk),

@@ -24,7 +24,9 @@ const OPEN_FLAGS = {
   read: O_RDONLY,
 } as const;
 
-/** The file system of this machine. Every call runs in libuv's pool, so the event loop never waits for a disk. */
+/**
+ * The `Disk` port on the local file system. Calls run in libuv's thread pool, so the event loop does not wait for I/O.
+ */
 export const nodeDisk: Disk = {
   async open(file, mode) {
     const descriptor = await call<number>("open", file, (done) => fs.open(file, OPEN_FLAGS[mode], FILE_MODE, done));

@@ -4,11 +4,13 @@ import { DiskError } from "../../ports/disk-error.ts";
 import { openDatabase, settle } from "../leveldb/leveldown-database.ts";
 
 /**
- * A lock between processes that cannot go stale. Node has no flock and no fcntl; a socket in the abstract
- * namespace does not reach into another container that mounts the same volume, and a file made exclusively
- * survives `kill -9`. LevelDB holds an fcntl write lock on its LOCK file, which the kernel releases with the
- * process however it ends: so the lock is an empty LevelDB in a folder of its own, and holds nothing else.
- * Nobody may open the LOCK file in it: closing any descriptor of it would release the lock (POSIX).
+ * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB in a folder of its own: LevelDB holds
+ * an fcntl write lock on its LOCK file, and the kernel releases that lock however the process exits.
+ *
+ * Node has neither flock nor fcntl. A socket in the abstract namespace is invisible to another container that mounts
+ * the same volume, and an exclusively created file survives `kill -9`.
+ *
+ * No other code may open the LOCK file, because closing any descriptor of it releases the lock (POSIX).
  */
 export async function holdProcessLock(folder: string): Promise<DiskLock> {
   try {

@@ -15,8 +15,9 @@ const RETRY_MS = 30_000;
 const LEFT_BYTES = 2 * 1024 * 1024;
 
 /**
- * A file that holds room on a disk. What fills the disk and can do without (a snapshot that is received, a
- * defragmentation) fails first and gives its room back; until then the log and the store live on this.
+ * Reserves disk space in a placeholder file, which is deleted when the disk fills up. Optional work that fills the disk
+ * (receiving a snapshot, defragmenting) fails first and frees its space. Until then, the WAL and the store use the
+ * reserve.
  */
 export class ReservedSpace {
   readonly #disk: Disk;

@@ -2,8 +2,8 @@ import type { Disk, DiskFile } from "../../ports/disk.ts";
 import { fileMethods } from "../../ports/file-methods.ts";
 
 /**
- * A disk that is never waited for (--unsafe-no-fsync): writes are handed to the system and that is that. A power cut
- * loses what was acknowledged; the end of the process alone loses nothing.
+ * Wraps a disk so that it never syncs (--unsafe-no-fsync). A power failure loses acknowledged writes. A process crash
+ * alone loses nothing, because the kernel already has the data.
  */
 export function unsyncedDisk(disk: Disk): Disk {
   return {

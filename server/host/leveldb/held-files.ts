@@ -15,9 +15,10 @@ export interface HeldFilesOptions {
 }
 
 /**
- * Keeps LevelDB's files open, and closes those that it has deleted. LevelDB deletes files under the lock that leveldown takes on the
- * event loop to begin a read, and a file system may need 100 ms and more to free their blocks. While a file is open its deletion only
- * removes a name; the blocks are freed when it is closed here, in libuv's pool.
+ * Keeps LevelDB's files open so that deleting them does not block the event loop. LevelDB deletes files under a lock
+ * that leveldown also takes on the event loop to start a read, and a file system may need 100 ms or more to free the
+ * blocks. Deleting an open file only removes its name. The blocks are freed when this class closes the file, in libuv's
+ * thread pool.
  */
 export class HeldFiles {
   readonly #folder: string;

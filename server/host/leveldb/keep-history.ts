@@ -10,7 +10,10 @@ import { RECORDS, type ScanHistory } from "./scan-history.ts";
 /** Operations that are examined in one event-loop iteration. */
 const SLICE_OPERATIONS = 2000;
 
-/** Gives open scans the values that a write is about to replace. No other write may run meanwhile. */
+/**
+ * Saves the values that a write is about to replace in the history of each open scan, so that the scans keep a
+ * consistent view. No other write may run meanwhile.
+ */
 export async function keepHistory(
   database: LevelDown,
   folder: string,

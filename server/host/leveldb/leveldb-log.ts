@@ -9,9 +9,10 @@ const [FULL, FIRST, LAST] = [1, 2, 4];
 const MASK_DELTA = 0xa282ead8;
 
 /**
- * Tells a damaged log from one that merely ends in the middle of a batch. LevelDB drops what it cannot read and goes on
- * with the next block: the batches in between would be missing, and nobody would know. Batches are synced one by one,
- * so a crash only damages the last. One that begins in a block after the damage proves that something else did it.
+ * Checks LevelDB's own write-ahead log, and distinguishes corruption from a torn last batch. LevelDB skips what it
+ * cannot read and continues with the next block, which would silently lose the batches in between. Batches are synced
+ * one by one, so a crash can damage only the last. A batch that starts in a block after the damage therefore proves
+ * corruption.
  */
 export class LogInspector {
   #blocks = 0;

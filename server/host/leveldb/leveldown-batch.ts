@@ -11,8 +11,9 @@ interface NativeBatch {
 }
 
 /**
- * Rows for one atomic write, which can be used again. Handing a row over takes a third of the time that it takes in an array, of whose
- * objects leveldown looks up each field by name. A batch keeps its memory until V8 collects it, so one for each write would pile up.
+ * A reusable LevelDB write batch, written atomically. Adding a row takes a third of the time that leveldown's array
+ * form takes, because that form looks up each field by name. The batch is reused because it keeps its memory until V8
+ * collects it, so one batch per write would pile up.
  */
 export class LeveldownBatch {
   readonly #batch: NativeBatch;

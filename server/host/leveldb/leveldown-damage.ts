@@ -8,8 +8,9 @@ import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 const DAMAGE = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
 
 /**
- * Refuses a store whose logs have lost something in their middle, or that has lost the file with which LevelDB finds the others:
- * LevelDB would open the one, and begin a new database over the other, without a word.
+ * Checks a store's files before LevelDB opens them, and rejects two kinds of damage that LevelDB would not report. If a
+ * log is corrupt in the middle, LevelDB would open it anyway. If the CURRENT file is missing, LevelDB would create a
+ * new database over the old one.
  */
 export async function checkFiles(folder: string): Promise<void> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);

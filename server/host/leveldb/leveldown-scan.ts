@@ -27,12 +27,12 @@ interface Cursor {
 }
 
 /**
- * A view of a range that keeps no LevelDB iterator open across writes.
+ * A consistent scan of a key range that keeps no LevelDB iterator open across writes.
  *
- * An iterator holds a snapshot, so compactions keep several versions of a key, and these can end up in two files of one level.
- * LevelDB 1.20, which leveldown bundles, may later compact only the file with the newer version, and the older one comes back
- * (fixed in LevelDB 1.22). So the store ends a scan's iterator after every write. The scan continues with a new one, and undoes the
- * writes from its `history`.
+ * An iterator holds a snapshot, so compactions keep several versions of a key, and these can end up in two files of one
+ * level. LevelDB 1.20, which leveldown bundles, may later compact only the file with the newer version, and the older
+ * one comes back (fixed in LevelDB 1.22). The store therefore closes a scan's iterator after every write. The scan
+ * continues with a new one, and uses its `history` to undo the writes.
  */
 export class LeveldownScan implements StoreScan {
   readonly history: ScanHistory;

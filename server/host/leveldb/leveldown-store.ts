@@ -58,7 +58,7 @@ export interface StoreCare {
   readonly onUnreadable: (error: unknown) => void;
 }
 
-/** Opens or creates the store in a folder; refuses if another process has it open. */
+/** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
 export async function openLeveldownStore(folder: string, care?: StoreCare): Promise<Store> {
   await checkFiles(folder);
   const database = await openDatabase(folder, DATABASE).catch((error: unknown) => {
@@ -68,18 +68,19 @@ export async function openLeveldownStore(folder: string, care?: StoreCare): Prom
 }
 
 /**
- * The store over LevelDB. LevelDB orders batches by their arrival in its own threads, therefore one is handed
- * over at a time. A failed write poisons the store: later writes fail too, because they would leave a gap.
+ * The `Store` port on LevelDB. LevelDB orders batches by their arrival in its own threads, so the store submits one at
+ * a time. After a failed write, all later writes fail too, because they would leave a gap.
  *
- * When LevelDB changes its log it closes the old one without syncing it. A synced batch in the new log could
- * then survive a power cut that takes unsynced batches of the old one. So a synced write that follows unsynced
- * ones first makes LevelDB write its buffer to a table file. Writers that always sync never pay for this.
+ * When LevelDB switches to a new log, it closes the old one without syncing it. A synced batch in the new log could
+ * then survive a power failure that loses unsynced batches of the old one. A synced write that follows unsynced ones
+ * therefore first makes LevelDB flush its buffer to a table file. Writers that always sync never pay for this.
  *
- * No compaction may see a write while an older snapshot exists (`leveldown-scan` says why). A write stays in LevelDB's write buffer
- * at least until the next one begins, so each write waits until the snapshots from before the previous write are released.
+ * No compaction may see a write while an older snapshot exists (`leveldown-scan` explains why). A write stays in
+ * LevelDB's write buffer at least until the next one begins, so each write waits until the snapshots from before the
+ * previous write are released.
  *
- * Once LevelDB has failed in the background, be it for a moment's full disk, it takes no write any more and leaves its
- * half-written files lying. Opening it again removes them; so that is tried once before a full disk counts as a failure.
+ * After a background failure, even a briefly full disk, LevelDB rejects all writes and leaves its half-written files
+ * behind. Reopening removes them, so the store reopens once before it treats a full disk as a failure.
  */
 class LeveldownStore implements Store {
   readonly #folder: string;

@@ -24,7 +24,10 @@ export interface ScanSlice {
   readonly next: ByteString | undefined;
 }
 
-/** What the rows in a scan's range held before the writes since the scan was opened. With it, the current rows give the scan's view. */
+/**
+ * The undo log of one scan: the earlier values of the rows in its range that were written after it opened. Applying it
+ * to the current rows gives the scan's view.
+ */
 export class ScanHistory {
   readonly span: KeySpan;
   /** The records from this key on were appended after the scan was opened, so none of them needs an entry. */

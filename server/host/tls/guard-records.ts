@@ -5,8 +5,9 @@ const MAX_MESSAGES = 32;
 const WINDOW_MS = 10_000;
 
 /**
- * Ends a connection that abuses TLS after its handshake. None of this is data, so no share of memory or time sees it: after an error
- * Node goes on reading into a buffer without end, and key updates and tickets keep OpenSSL busy for as long as they come.
+ * Closes a connection that abuses TLS after the handshake, by causing an error or by flooding key updates or session
+ * tickets. After an error, Node would keep reading into an unbounded buffer, and each key update or ticket keeps
+ * OpenSSL busy. None of this is application data, so no memory or time budget counts it.
  */
 export function guardRecords(socket: TLSSocket): void {
   let count = 0;

@@ -32,8 +32,9 @@ export interface ScreenHooks {
 }
 
 /**
- * Finds the other side's certificates in its handshake, before OpenSSL has them. OpenSSL decodes every key and checks every signature
- * that a stranger shows, in one piece: a few KB can take many seconds.
+ * Parses a TLS handshake to extract the remote side's certificates before OpenSSL sees them. OpenSSL decodes every key
+ * and checks every signature that an unauthenticated peer presents in one blocking call, and a few KB can take many
+ * seconds.
  */
 export class HandshakeScreen {
   readonly #hooks: ScreenHooks;

@@ -28,10 +28,11 @@ export interface HandshakeHold {
 }
 
 /**
- * Stands between a connected socket and OpenSSL until the handshake is done; afterwards Node reads as usual, at no extra cost.
+ * Intercepts a socket's input during the TLS handshake, so that it can be screened before OpenSSL sees it. After the
+ * handshake, Node reads as usual, at no extra cost.
  *
- * Node has no hook there. A stream of JavaScript beneath TLS would be one, but every later byte would pay for it. So Node's reading is
- * stopped, and the file descriptor is polled.
+ * Node has no hook for this. A JavaScript stream beneath TLS would work, but would slow down every later byte. This
+ * class therefore stops Node's reading and polls the file descriptor.
  */
 export class HeldHandshake {
   readonly #socket: TLSSocket;

@@ -3,8 +3,9 @@ import type { Readable } from "node:stream";
 const RECORDS_A_TURN = 256;
 
 /**
- * Stops reading for the rest of a turn after so many TLS records. Node reads up to 2 MiB of a socket at a time, and a record may carry
- * one byte. Pausing the stream would not do: it goes on until its buffer is full.
+ * Limits how many TLS records a socket delivers in one event-loop iteration. Node reads up to 2 MiB from a socket at a
+ * time, and a record may carry a single byte. Pausing the stream is not enough, because a paused stream keeps reading
+ * until its buffer is full.
  */
 export function paceRecords(socket: Readable): void {
   const push = socket.push.bind(socket);

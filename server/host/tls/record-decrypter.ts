@@ -19,7 +19,10 @@ export interface PlainRecord {
 /** Decrypts the next record, header included. Throws if it is not authentic. */
 export type RecordDecrypter = (record: Buffer) => PlainRecord;
 
-/** For the records of TLS 1.3 under one traffic secret, from the first on (RFC 8446 §5.2, §5.3, §7.3). */
+/**
+ * Creates a decrypter for the TLS 1.3 records under one traffic secret. It must be given the records in order, starting
+ * with the first (RFC 8446 §5.2, §5.3, §7.3).
+ */
 export function recordDecrypter(suiteName: string, secret: Buffer): RecordDecrypter {
   const suite = SUITES[suiteName];
   if (!suite) throw new Error(`tls: unsupported cipher suite ${suiteName}`);

@@ -14,7 +14,10 @@ export interface Screening extends Omit<HandshakeHold, "screen"> {
   readonly judge: CertificateVerifier | undefined;
 }
 
-/** Judges the other side's certificates during the handshake of a connected socket, which fails with the reason if they are refused. */
+/**
+ * Verifies the remote side's certificates during the handshake of a connected socket. If they are rejected, the socket
+ * fails with the reason.
+ */
 export function screenCertificates(socket: TLSSocket, { otherSide, judge, ...hold }: Screening): void {
   let secret: Buffer | undefined;
   socket.on("keylog", (line: Buffer) => {

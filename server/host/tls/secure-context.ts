@@ -2,8 +2,9 @@ import { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 
 /**
- * OpenSSL completes our own chain from the authorities. If some have signed each other it gets none: it would go round a hundred
- * times, and no member takes such a chain.
+ * Creates the OpenSSL context for a certificate, its key and the trusted CAs. OpenSSL uses the CAs to complete our own
+ * chain. If the CAs cross-sign each other, they are left out: OpenSSL would follow the cycle a hundred times, and no
+ * member accepts such a chain.
  */
 export function secureContextOf(material: SecureContextOptions & { readonly ca?: string[] }): SecureContext {
   const authorities = material.ca?.map((pem) => new X509Certificate(pem)) ?? [];

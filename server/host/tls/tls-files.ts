@@ -11,7 +11,10 @@ import { paceRecords } from "./pace-records.ts";
 import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
 import { FreshMaterial, TlsFileError, type TlsProtocol } from "./tls-material.ts";
 
-/** Where the certificates of one port are, and what is asked of those that are shown; names follow etcd's flags. */
+/**
+ * The TLS settings of one port: its certificate files, and the rules for the remote side's certificates. `ServerTls`
+ * and `clientTls` below turn them into connections. The names follow etcd's flags.
+ */
 export interface TlsFiles extends TlsProtocol, CertificateRules {
   /** What is shown to whoever connects. */
   readonly certFile: string | undefined;

@@ -64,7 +64,7 @@ export interface MaterialFiles {
   readonly protocol: TlsProtocol;
 }
 
-/** What is in the files. */
+/** The contents of a port's TLS files (certificate, key and CAs), as options for Node's TLS. */
 export interface TlsMaterial extends SecureContextOptions {
   /**
    * Who vouches for the other side, in PEM; undefined: the authorities that the system trusts. OpenSSL tells callers whose
@@ -73,7 +73,10 @@ export interface TlsMaterial extends SecureContextOptions {
   readonly ca?: string[];
 }
 
-/** What is in the files, checked; files that have become unusable leave the last good content in place. */
+/**
+ * Loads and validates a port's TLS files, and reloads them when they change. If the new files are unusable, it keeps
+ * the last good contents.
+ */
 export class FreshMaterial {
   readonly #files: MaterialFiles;
   readonly #logger: Logger;

@@ -20,10 +20,12 @@ const COMPILED = ".compiled";
 const CHECKSUM_BYTES = 4;
 
 /**
- * The bundled program in a folder, which runs from the bytecode that the build has left there (`tools/compile-ahead`). Node's own compile
- * cache is made before a file runs, so it lacks nearly all functions: V8 compiles each at its first call, a fifth of a member's start.
+ * Loads the bundled program from a folder, using the V8 bytecode that the build saved there (`tools/compile-ahead`).
+ * Node's own compile cache is created before a file runs, so it lacks nearly all functions. V8 then compiles each on
+ * its first call, which takes a fifth of a member's startup time.
  *
- * Bytecode that does not fit is passed over. V8 itself looks only at its flags and the source's length, and crashes on damage.
+ * Bytecode whose checksum does not match is ignored. V8 itself checks only its flags and the source's length, and
+ * crashes on corrupt bytecode.
  */
 export class CompiledProgram {
   readonly #folder: string;

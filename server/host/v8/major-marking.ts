@@ -2,8 +2,9 @@ import { constants, PerformanceObserver, type PerformanceEntry } from "node:perf
 import { GCProfiler } from "node:v8";
 
 /**
- * Knows whether V8 is marking the whole heap beside the program. Node has no call for that. It tells observers when marking begins and
- * when the collection ends, but only before the next immediates; a profiler sees what happens in between, but is too dear to run always.
+ * Tracks whether V8 is in the concurrent marking phase of a major garbage collection. Node has no API for that. It
+ * notifies observers when marking starts and when the collection ends, but only before the next immediates run. A GC
+ * profiler covers the gap, but is too expensive to run all the time.
  */
 export class MajorMarking {
   readonly #observer = new PerformanceObserver((list) => this.#hear(list.getEntries()));

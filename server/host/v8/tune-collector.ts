@@ -12,9 +12,9 @@ const BUFFER_GROWTH = 1 / 8;
 const LOOK_MS = 2000;
 
 /**
- * Sets up V8's garbage collector for a server, and for the threads that it starts from now on. To be called once the program is loaded:
- * with any of these flags on its command line Node cannot use the compiled form of its own modules, and compiles them at each start.
- * V8 reads them anew at each collection.
+ * Tunes V8's garbage collector for a server, including the threads that start afterwards. Call it once the program is
+ * loaded. The flags are set at run time because, with any of them on its command line, Node cannot use the precompiled
+ * code of its own modules and compiles them at every start. V8 rereads the flags at each collection.
  */
 export function tuneCollector(): void {
   // Compiled code is good only under the flags that it was saved with: those of the next start.

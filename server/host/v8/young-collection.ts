@@ -9,16 +9,16 @@ let isComing = false;
 let marking: MajorMarking | undefined;
 
 /**
- * Some bytes have been handed out which are garbage soon.
+ * Counts bytes of short-lived buffers, and triggers a minor garbage collection after every few megabytes.
  *
- * Young garbage is collected early while much data passes through. Rows out of LevelDB and messages on their way out are
- * buffers whose memory is outside of V8's heap: left to itself V8 would gather a hundred thousand of them, hold their memory,
- * and then stop the event loop for as long as it takes to free them all, or collect the whole heap several times a second
- * for the memory's sake. Collected every few megabytes this takes well below a millisecond.
+ * Rows from LevelDB and outgoing messages are buffers whose memory is outside V8's heap. Left alone, V8 would
+ * accumulate a hundred thousand of them and then block the event loop to free them all, or run several full collections
+ * a second to reclaim the memory. A minor collection every few megabytes takes well under a millisecond.
  *
- * Not while V8 marks the whole heap: asked for any collection then, it finishes that one on the spot, in 25 to 100 ms.
+ * The collection is skipped while V8 is marking for a major collection, because V8 would finish that one immediately,
+ * which takes 25 to 100 ms.
  *
- * Needs `tune-collector`, which our executables call; without it, nothing is done.
+ * Does nothing unless `tuneCollector` has run. Our executables call it.
  */
 export function collectYoungAfter(bytes: number): void {
   const { gc } = globalThis;

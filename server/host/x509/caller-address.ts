@@ -16,8 +16,9 @@ export const systemNames: NameService = {
 };
 
 /**
- * Why a certificate does not belong to whoever calls from this address; undefined: it does, or it names no host at all.
- * A member's key that was stolen is so of no use from elsewhere (etcd's client/pkg/transport: checkCertSAN).
+ * Checks that a certificate's names match the address that the caller connects from, so that a stolen member key is
+ * useless elsewhere (etcd's client/pkg/transport: checkCertSAN). Returns the reason for rejection, or undefined if a
+ * name matches or the certificate names no host.
  */
 export async function callerRefusal(
   names: CertificateNames,

@@ -53,8 +53,9 @@ export const CHAIN_CHECKS: ChainChecks = {
 };
 
 /**
- * Why nobody who is trusted vouches for the first of the certificates that the other side showed; undefined: somebody does. The
- * others may stand between the two, in any order.
+ * Verifies a certificate chain: searches for a valid path from the first presented certificate to a trusted one. The
+ * other presented certificates may serve as intermediates, in any order. Returns the reason for rejection, or undefined
+ * if a path exists.
  */
 export function chainRefusal(shown: readonly Certificate[], rules: ChainRules): string | undefined {
   const [leaf, ...others] = shown;

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { derElements, type DerElement } from "./der.ts";
 
-/** Whom a certificate names, or whom an authority's constraints speak of (RFC 5280 §4.2.1.6). */
+/** The subject alternative names of a certificate, or the names in a CA's name constraints (RFC 5280 §4.2.1.6). */
 export interface CertificateNames {
   readonly hosts: readonly string[];
   /** Four or sixteen bytes; in constraints twice as many, address and mask. */

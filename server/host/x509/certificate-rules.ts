@@ -4,7 +4,10 @@ import { hostRefusal } from "./certificate-names.ts";
 import type { Certificate } from "./certificate.ts";
 import { RevocationList } from "./revocation-list.ts";
 
-/** What a certificate has to fulfil beyond being vouched for; names follow etcd's flags. */
+/**
+ * The checks that a certificate must pass besides chain verification: allowed names, revocation and the caller's
+ * address. The names follow etcd's flags.
+ */
 export interface CertificateRules {
   readonly allowedCommonNames?: readonly string[] | undefined;
   readonly allowedHostnames?: readonly string[] | undefined;

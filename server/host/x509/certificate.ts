@@ -3,7 +3,7 @@ import { namesIn, NO_NAMES, type CertificateNames } from "./certificate-names.ts
 import { derElements, hexOf, innerElements, OCTET_STRING, type DerElement } from "./der.ts";
 import { constraintsIn, type NameConstraints } from "./name-constraints.ts";
 
-/** What the checks of a chain ask of a certificate (RFC 5280 §4). */
+/** A parsed X.509 certificate, with the fields that chain verification needs (RFC 5280 §4). */
 export interface Certificate {
   /** As OpenSSL reads it: key, signature, dates, serial number. */
   readonly x509: X509Certificate;

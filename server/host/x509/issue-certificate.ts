@@ -43,7 +43,7 @@ export interface CertificateRequest {
   readonly issuer?: IssuedCertificate | undefined;
 }
 
-/** Makes a key (ECDSA, P-256) and a certificate for it. */
+/** Generates an ECDSA P-256 key and issues a certificate for it, signed by `request.issuer` or self-signed. */
 export async function issueCertificate(request: CertificateRequest): Promise<IssuedCertificate> {
   const { subject, notBefore, notAfter, issuer } = request;
   const keys = await crypto.subtle.generateKey(KEY_ALGORITHM, true, ["sign", "verify"]);

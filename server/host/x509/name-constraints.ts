@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { addressText, NAME_KINDS, namesOf, type CertificateNames } from "./certificate-names.ts";
 import { derElements, type DerElement } from "./der.ts";
 
-/** Whom an authority may vouch for (RFC 5280 §4.2.1.10). */
+/** A CA's name constraints: the names for which it may and may not issue certificates (RFC 5280 §4.2.1.10). */
 export interface NameConstraints {
   readonly permitted: CertificateNames;
   readonly excluded: CertificateNames;

@@ -1,4 +1,4 @@
-/** The certificates in a text, each in PEM; what stands around them is passed over. */
+/** Extracts the PEM certificate blocks from a string, ignoring any text around them. */
 export function pemCertificates(text: string): string[] {
   return text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 }

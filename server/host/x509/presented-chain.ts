@@ -26,7 +26,10 @@ const UNCOMPRESSED_POINT = 0x04;
 const MAX_MODULUS_BYTES = 1025;
 const MAX_EXPONENT_BYTES = 4;
 
-/** Reads what a stranger has shown, in DER, at a bounded cost. Throws if it is refused. */
+/**
+ * Parses the DER certificates that an unauthenticated peer presented, at a bounded cost. Throws if the chain is too
+ * large, is malformed or has an unsupported key.
+ */
 export function readPresentedChain(chain: readonly Buffer[]): readonly Certificate[] {
   if (isTooMuch(chain.slice(1)))
     throw new Error(

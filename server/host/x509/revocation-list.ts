@@ -2,8 +2,9 @@ import { readFileSync, statSync } from "node:fs";
 import { revokedSerials } from "./revoked-serials.ts";
 
 /**
- * A list of revoked certificates (CRL, in DER), read again when its file changes. As in etcd it is a list of serial
- * numbers and no more: neither its signature nor its dates are looked at, and while it cannot be read nobody gets in.
+ * A certificate revocation list (CRL) in a DER file, reloaded when the file changes. As in etcd, only the serial
+ * numbers count: the list's signature and dates are not checked. While the file is unreadable, every certificate is
+ * rejected.
  */
 export class RevocationList {
   readonly #path: string;

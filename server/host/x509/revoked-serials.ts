@@ -1,6 +1,9 @@
 import { derElements, type DerElement } from "./der.ts";
 
-/** The serial numbers in a list of revoked certificates (RFC 5280 §5.1, DER), in hexadecimal. Throws if it is no such list. */
+/**
+ * Parses a DER certificate revocation list (RFC 5280 §5.1) and returns its serial numbers in hexadecimal. Throws if the
+ * input is not a CRL.
+ */
 export function revokedSerials(der: Uint8Array): readonly string[] {
   const [list] = derElements(der);
   const [toBeSigned] = list?.tag === SEQUENCE ? derElements(list.content) : [];

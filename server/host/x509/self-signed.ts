@@ -24,8 +24,8 @@ export interface SelfSigned {
 }
 
 /**
- * The certificate of --auto-tls and --peer-auto-tls: the one that is there, or a new one that vouches for itself. Who
- * connects cannot verify it, so it keeps listeners out, not impostors.
+ * Returns the certificate for --auto-tls and --peer-auto-tls, and generates a self-signed one if none exists. Clients
+ * cannot verify it, so it protects against eavesdropping but not against impersonation.
  */
 export async function selfSigned(options: SelfSignedOptions): Promise<SelfSigned> {
   const { folder, logger } = options;

@@ -12,7 +12,7 @@ const CURVES: Readonly<Record<string, SigningAlgorithm>> = {
   secp521r1: { name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" },
 };
 
-/** What certificates are signed with by that key, in PEM; undefined if it cannot be read, or used for that. */
+/** The algorithm with which a PEM private key signs certificates; undefined if the key is unreadable or unsupported. */
 export function signingAlgorithm(key: string): SigningAlgorithm | undefined {
   try {
     const { asymmetricKeyType, asymmetricKeyDetails } = createPrivateKey(key);

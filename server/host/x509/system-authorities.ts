@@ -19,8 +19,8 @@ const FOLDERS = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 let isDone = false;
 
 /**
- * From now on the authorities of the system's store vouch for whoever is connected to without a CA file, as for every program
- * in Go; Node has a list of its own. That one stays where the system has none.
+ * Makes connections without a CA file trust the system's CAs, as Go programs do, instead of Node's built-in list. If
+ * the system has no CAs, Node's list stays.
  */
 export function trustSystemAuthorities(): void {
   if (isDone) return;
@@ -29,7 +29,10 @@ export function trustSystemAuthorities(): void {
   if (authorities.length > 0) setDefaultCACertificates([...authorities, ...getCACertificates("extra")]);
 }
 
-/** The certificates of the system's store, in PEM; SSL_CERT_FILE and SSL_CERT_DIR say where it is (crypto/x509, loadSystemRoots). */
+/**
+ * Reads the CA certificates of the system's trust store, in PEM. SSL_CERT_FILE and SSL_CERT_DIR override its location,
+ * as in Go (crypto/x509, loadSystemRoots).
+ */
 export function systemAuthorities(environment: Readonly<Record<string, string | undefined>>): readonly string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
   const found = (file ? [file] : FILES).map(certificatesIn).find((certificates) => certificates !== undefined) ?? [];

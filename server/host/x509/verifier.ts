@@ -7,9 +7,9 @@ import { trustSystemAuthorities } from "./system-authorities.ts";
 import type { FreshMaterial, TlsMaterial } from "../tls/tls-material.ts";
 
 /**
- * Decides on certificates as Go does, and so every member of etcd. OpenSSL's own verdict is not asked: it refuses what
- * clusters run with (keys that are said to be for encipherment alone, an intermediate authority that is trusted without its
- * root, key identifiers that do not fit).
+ * Verifies certificate chains against a port's trusted CAs by the rules of Go, and therefore of etcd. OpenSSL's own
+ * result is ignored, because it rejects certificates that existing clusters use: keys marked for encipherment only, an
+ * intermediate CA that is trusted without its root, and mismatched key identifiers.
  */
 export class CertificateVerifier {
   readonly #material: FreshMaterial;
