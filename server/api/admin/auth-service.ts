@@ -24,7 +24,11 @@ export interface AuthServiceOptions {
 /** Bytes of a password that bcrypt looks at; etcd refuses longer ones. */
 const MAX_PASSWORD_BYTES = 72;
 
-/** The Auth service. All but logging in goes through the log, where the caller's permission is looked at. */
+/**
+ * etcd's Auth service: users, roles and logins. Requests go through the Raft log, and the caller's permission is
+ * checked when the entry is applied. The exceptions are `login`, which checks the password first, and AuthStatus where
+ * it does not need the root role.
+ */
 export function authService({ node, access, hasher }: AuthServiceOptions): Implementation<typeof Auth> {
   const through = <T extends ResponseMessage>(call: CallContext, command: Command): Promise<T> => {
     refuseOnLearner(node);

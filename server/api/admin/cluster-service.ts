@@ -16,7 +16,7 @@ import { refuseOnLearner } from "../refusals.ts";
 import { memberHeader, memberMessage, memberMessages } from "./member-message.ts";
 import { checkPeerUrls, MAX_PEER_URLS } from "./peer-urls.ts";
 
-/** The Cluster service: who is in, and changes to that. */
+/** etcd's Cluster service: lists, adds, removes, updates and promotes members. */
 export function clusterService(node: Node, access: Access): Implementation<typeof Cluster> {
   const answer = () => ({ header: memberHeader(node), members: memberMessages(node) });
   return {

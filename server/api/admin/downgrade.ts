@@ -16,8 +16,9 @@ import { headerOf } from "../header.ts";
 const VERSION = /^(\d+)\.(\d+)(\.\d+(-[\w.-]+)?(\+[\w.-]+)?)?$/;
 
 /**
- * The job that lets a cluster go back by one minor version: while it is enabled the cluster speaks the older version, and
- * members of that version may take the place of ours (etcd server/version: Manager).
+ * Handles the Downgrade RPC, which validates, enables or cancels a downgrade by one minor version. While a downgrade is
+ * enabled, the cluster runs at the older version, and members of that version may replace ours (etcd server/version:
+ * Manager).
  */
 export async function downgrade(
   node: Node,

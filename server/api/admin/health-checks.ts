@@ -7,7 +7,7 @@ import type { Node } from "../../node/node.ts";
 import { pause } from "../../ports/pause.ts";
 import { faultStatus } from "../../rpc/fault-status.ts";
 
-/** What a probe found; `reason` is empty when all is well. */
+/** The result of one of the health checks behind /livez, /readyz and /health. `reason` is empty if the check passed. */
 export interface CheckResult {
   readonly isHealthy: boolean;
   readonly reason: string;
@@ -23,7 +23,7 @@ export const CHECK_NAMES = {
 } as const;
 export type CheckName = (typeof CHECK_NAMES)["readyz"][number];
 
-/** One check of /livez or /readyz; what it finds is counted. */
+/** Runs one check of /livez or /readyz, and counts the result for the metrics. */
 export async function runCheck(node: Node, name: CheckName, probe: keyof typeof CHECK_NAMES): Promise<CheckResult> {
   const result = await check(node, name);
   node.tallies.onCheck(probe, name, result.isHealthy);
@@ -58,7 +58,7 @@ interface HealthOptions {
   readonly excludedAlarms: ReadonlySet<string>;
 }
 
-/** The older /health: alarms, a leader, and a read that works; counted, too. */
+/** Runs the older /health check (no alarms, a leader, and a successful read), and counts the result for the metrics. */
 export async function checkHealth(node: Node, options: HealthOptions): Promise<CheckResult> {
   const result = await health(node, options);
   node.tallies.onHealth(result.isHealthy);

@@ -10,7 +10,7 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import type { Serving } from "./serving.ts";
 
-/** grpc.health.v1 of this server as a whole: there is no finer grain than that. */
+/** The standard gRPC health service (grpc.health.v1). It reports on the whole server, not on single services. */
 export function healthService(serving: Serving): Implementation<typeof Health> {
   return {
     check({ service }) {

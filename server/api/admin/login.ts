@@ -20,9 +20,9 @@ export interface LoginOptions {
 }
 
 /**
- * Checks a password and gives out a token. The password itself goes no further than here. The login goes through the log,
- * so that every member knows a simple token; it counts only if users and roles are still as they were when the password
- * was looked at (etcd etcdserver/v3_server.go).
+ * Handles the Authenticate RPC: verifies a password and issues a token. The password never enters the Raft log. The
+ * login itself does, so that every member learns a simple token. It is valid only if users and roles have not changed
+ * since the password was verified (etcd etcdserver/v3_server.go).
  */
 export async function login(
   options: LoginOptions,

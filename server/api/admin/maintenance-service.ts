@@ -36,7 +36,10 @@ import { write } from "../write.ts";
 /** etcd's snapshotSendBufferSize. */
 const SNAPSHOT_CHUNK_BYTES = 32 * 1024;
 
-/** The Maintenance service. If `away` is given, clients are sent away while the member defragments. */
+/**
+ * etcd's Maintenance service: alarms, status, defragmentation, hashes, snapshots, leadership transfer and downgrade. If
+ * `away` is given, the gRPC health service reports NOT_SERVING while the member defragments.
+ */
 export function maintenanceService(
   node: Node,
   access: Access,

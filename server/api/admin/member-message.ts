@@ -3,7 +3,7 @@ import type { Member } from "../../cluster/member.ts";
 import { MemberSchema, ResponseHeaderSchema, type Member as MemberMessage } from "../../proto/gen/rpc_pb.js";
 import type { Node } from "../../node/node.ts";
 
-/** A member as the Cluster service shows it. */
+/** Converts a member to the Cluster service's protobuf message. */
 export function memberMessage(member: Member): MemberMessage {
   return create(MemberSchema, {
     ID: member.id,

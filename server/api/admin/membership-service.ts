@@ -11,7 +11,10 @@ import { refuseOnLearner } from "../refusals.ts";
 import { memberHeader, memberMessage, memberMessages } from "./member-message.ts";
 import { checkPeerUrls } from "./peer-urls.ts";
 
-/** Kvorum's own service: what etcd's Cluster cannot do (design decision 5). */
+/**
+ * Kvorum's own Membership service. Its Replace RPC adds a learner and then swaps it for an existing member in one joint
+ * configuration change, which etcd's Cluster service cannot do.
+ */
 export function membershipService(node: Node, access: Access): Implementation<typeof Membership> {
   return {
     async replace(request, call) {

@@ -8,7 +8,10 @@ const HOST_AND_PORT = /^(?:\[[\da-fA-F:.%\w]+\]|[^\s:[\]<>"%]*):\d+$/;
 /** More than a member ever has. All members keep them, and a request has room for a hundred thousand. */
 export const MAX_PEER_URLS = 100;
 
-/** Refuses peer URLs that etcd's types.NewURLs refuses: none at all, another scheme, no port, a path. And a flood of them. */
+/**
+ * Validates a member's peer URLs as etcd's types.NewURLs does: it rejects an empty list, an unknown scheme, a missing
+ * port and a path. It also rejects more than MAX_PEER_URLS.
+ */
 export function checkPeerUrls(urls: readonly string[]): void {
   if (urls.length === 0 || urls.length > MAX_PEER_URLS || !urls.every(isPeerUrl))
     throw new DomainError("member-bad-urls");

@@ -1,4 +1,4 @@
-/** Whether clients should come here, and who wants to know when that changes. */
+/** The serving status that the gRPC health service reports to clients, with listeners for its changes. */
 export class Serving {
   #isServing = true;
   readonly #listeners = new Set<() => void>();

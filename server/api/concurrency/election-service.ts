@@ -33,7 +33,10 @@ import {
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
-/** The Election service: whoever stands first in line under a name leads (etcd api/v3election, concurrency.Election). */
+/**
+ * etcd's Election service. Candidates queue under the election's name (`wait-queue`), and the first in the queue is the
+ * leader (etcd api/v3election, concurrency.Election).
+ */
 export function electionService(services: QueueServices): Implementation<typeof Election> {
   return {
     campaign: (request, call) => withUnknownFaults(() => campaign(services, request, call)),

@@ -15,7 +15,10 @@ import {
 } from "./wait-queue.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
-/** The Lock service: whoever stands first in line under a name holds its lock (etcd api/v3lock, concurrency.Mutex). */
+/**
+ * etcd's Lock service. Clients queue under the lock's name (`wait-queue`), and the first in the queue holds the lock
+ * (etcd api/v3lock, concurrency.Mutex).
+ */
 export function lockService(services: QueueServices): Implementation<typeof Lock> {
   return {
     async lock(request, call) {

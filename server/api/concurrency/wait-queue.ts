@@ -26,7 +26,11 @@ import type { CallWatches } from "../watch/watch-feed.ts";
 /** The lease of somebody who brings none; nobody keeps it alive (etcd's concurrency.NewSession). */
 const SESSION_TTL_SECONDS = 60n;
 
-/** What locks and elections are made of: requests like any client's, under the caller's own rights. */
+/**
+ * The services on which a wait queue is built. A wait queue underlies locks and elections: each waiter puts a leased
+ * key under a common prefix, and the keys are ordered by create revision. All its requests are ordinary client
+ * requests, made with the caller's own permissions.
+ */
 export interface QueueServices {
   readonly node: Node;
   readonly kv: Implementation<typeof KV>;

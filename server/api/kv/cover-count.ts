@@ -1,4 +1,7 @@
-/** Counts for each of a row of places how many ranges cover it; both questions take log n (a Fenwick tree of differences). */
+/**
+ * Counts how many intervals cover each position of an array. Updates and queries take O(log n): it is a Fenwick tree of
+ * differences.
+ */
 export class CoverCount {
   readonly #tree: Int32Array;
 

@@ -30,7 +30,10 @@ const MAX_HOLD_MS = 5 * 60 * 1000;
 
 type RangeCall = StreamCall<RangeRequest, RangeStreamResponse>;
 
-/** Answers a range in pieces (etcd 3.7). All of them are of one revision, which compactions leave alone meanwhile. */
+/**
+ * Handles the RangeStream RPC (etcd 3.7), which returns a range in chunks. All chunks are read at one revision, which
+ * is protected from compaction while the stream runs.
+ */
 export async function rangeStream(node: Node, access: Access, call: RangeCall): Promise<void> {
   refuseOnLearner(node);
   for await (const request of call.requests) {

@@ -11,9 +11,9 @@ import { CoverCount } from "./cover-count.ts";
 const SLICE_OPS = 2000;
 
 /**
- * Refuses a list of operations that could write a key twice: a key put twice, or put and deleted. The two branches of
- * a nested txn may share a key, for only one of them runs; overlapping deletes are fine. What a nested txn deletes may
- * have been put before it (etcd's checkIntervals). Costs n log n, with pauses.
+ * Rejects a transaction branch that could write a key twice: by two puts, or by a put and a delete. Overlapping deletes
+ * are allowed. The two branches of a nested txn may share a key, because only one of them runs. A nested txn may delete
+ * a key that was put before it (etcd's checkIntervals). Takes O(n log n), and yields between time slices.
  */
 export function* checkOverlaps(operations: readonly RequestOp[]): Slices<void> {
   if (operations.length < 2 && operations[0]?.request.case !== "requestTxn") return;

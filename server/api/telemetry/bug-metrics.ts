@@ -1,6 +1,9 @@
 import type { Metrics } from "../../ports/metrics.ts";
 
-/** Bugs that have ended the work for a client. There should be none: an alert on this tells of them. */
+/**
+ * Registers the counter of requests, streams and connections that failed because of a bug. It should stay at zero, so
+ * it is suited to an alert.
+ */
 export function registerBugMetrics(guard: { readonly bugs: number }, metrics: Metrics): void {
   metrics.counterOf(
     "kvorum_bugs_total",

@@ -6,7 +6,7 @@ import { faultStatus } from "../../rpc/fault-status.ts";
 import { alarmName } from "../admin/alarm-name.ts";
 import { registerRows, seriesOf, type MetricRow } from "./metric-rows.ts";
 
-/** Who leads, what is proposed, committed and applied, and how long that takes. */
+/** Registers the Raft metrics: leadership, proposed, committed and applied entries, and apply and range latency. */
 export function registerConsensusMetrics(node: Node, metrics: Metrics): void {
   const { apply } = node.tallies;
   registerRows(metrics, { counters: counters(node), gauges: gauges(node) });

@@ -3,7 +3,7 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-/** The log, the store and snapshots on their way to the disk and back. */
+/** Registers the disk metrics: WAL writes and syncs, store commits, defragmentation and snapshots. */
 export function registerDiskMetrics({ tallies: { disk, log } }: Node, metrics: Metrics): void {
   // Parts of a commit, and of a snapshot, that there are none of: names for whoever asks for them.
   const never = new Distribution(doublingBounds(0.001, 14));

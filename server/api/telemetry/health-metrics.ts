@@ -2,7 +2,7 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-/** What probes have found. */
+/** Registers the metrics that report the results of health checks. */
 export function registerHealthMetrics({ tallies: { health } }: Node, metrics: Metrics): void {
   registerRows(metrics, {
     counters: [

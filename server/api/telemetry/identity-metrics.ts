@@ -11,7 +11,10 @@ export interface NodeIdentity {
   readonly features: readonly { readonly name: string; readonly stage: string; readonly isEnabled: boolean }[];
 }
 
-/** Series whose labels say something and whose value is 1, or whether it is so. */
+/**
+ * Registers the info metrics: versions, member ID, feature gates and known peers. Their labels carry the information.
+ * The value is 1, or 0 for a disabled feature.
+ */
 export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime, features }: NodeIdentity): void {
   registerRows(metrics, {
     gauges: [

@@ -3,7 +3,7 @@ import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows, type MetricRow } from "./metric-rows.ts";
 
-/** The store: what is asked of it, how large it is, its history and who watches it. */
+/** Registers the key-value store's metrics: operation counts, sizes, revisions, compaction, hashing and watchers. */
 export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
   const { mvcc, compaction, hash, watches } = node.tallies;
   registerRows(metrics, {

@@ -4,7 +4,7 @@ import { registerRows, seriesOf } from "./metric-rows.ts";
 
 const SEND_LOOP = "etcd_debugging_server_watch_send_loop";
 
-/** The histograms that came with etcd 3.7. */
+/** Registers the latency histograms that etcd 3.7 added, for requests and for sending watch responses. */
 export function registerLatencyMetrics({ tallies: { requests, watchSending } }: Node, metrics: Metrics): void {
   metrics.histogramOf("etcd_server_request_duration_seconds", "How long a request took, by type.", () =>
     requests.all.flatMap(({ operation: type, succeeded, failed }) => [

@@ -2,7 +2,7 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-/** What became of leases. */
+/** Registers the lease metrics: grants, revocations, renewals, expirations and TTLs. */
 export function registerLeaseMetrics({ tallies: { leases } }: Node, metrics: Metrics): void {
   registerRows(metrics, {
     counters: [

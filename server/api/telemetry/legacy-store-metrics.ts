@@ -4,7 +4,10 @@ import { registerRows } from "./metric-rows.ts";
 
 const NO_STORE = "There is no store of the 2.x API here: always 0.";
 
-/** Names of etcd's store for the 2.x API, in which it still keeps its members. */
+/**
+ * Registers the metrics of etcd's v2 store, in which etcd still keeps its members. Kvorum has no such store, so they
+ * are always 0.
+ */
 export function registerLegacyStoreMetrics(metrics: Metrics, { hasV2StoreMetrics }: Compatibility): void {
   if (hasV2StoreMetrics) {
     registerRows(metrics, {

@@ -1,13 +1,13 @@
 import type { Distribution } from "../../base/distribution.ts";
 import type { LabelledDistribution, LabelledValue, Metrics } from "../../ports/metrics.ts";
 
-/** A metric in one line: its name, its help, and where its value comes from when it is scraped. */
+/** One row in a table of metrics: the name, the help text, and a function that reads the value at each scrape. */
 export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabelledValue[]];
 
 /** The same for a histogram without labels. */
 export type HistogramRow = readonly [name: string, help: string, distribution: Distribution];
 
-/** Registers what a part of a member shows. */
+/** Registers tables of counters, gauges and histograms. */
 export function registerRows(
   metrics: Metrics,
   rows: {

@@ -10,7 +10,7 @@ import { registerLeaseMetrics } from "./lease-metrics.ts";
 import { registerLegacyStoreMetrics } from "./legacy-store-metrics.ts";
 import { registerProxyMetrics } from "./proxy-metrics.ts";
 
-/** What etcd's alerts and dashboards ask of a member, under etcd's names. */
+/** Registers a member's metrics under etcd's names, so that etcd's alerts and dashboards work unchanged. */
 export function observeNode(node: Node, metrics: Metrics, identity: NodeIdentity): void {
   registerIdentityMetrics(node, metrics, identity);
   registerConsensusMetrics(node, metrics);

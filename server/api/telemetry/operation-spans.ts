@@ -27,7 +27,10 @@ export interface OperationSpan {
   isAnswer?(response: unknown): boolean;
 }
 
-/** By the path of the method; names and attributes are those of etcd 3.7 (etcdserver/v3_server.go, v3rpc/watch.go). */
+/**
+ * The tracing span for each kind of request, keyed by gRPC method path. Names and attributes are those of etcd 3.7
+ * (etcdserver/v3_server.go, v3rpc/watch.go).
+ */
 export const OPERATION_SPANS: Readonly<Record<string, OperationSpan>> = {
   "/etcdserverpb.KV/Range": { name: "range", attributes: ofRange },
   "/etcdserverpb.KV/RangeStream": { name: "range_streaming", attributes: ofRangeStream },

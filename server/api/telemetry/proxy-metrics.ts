@@ -3,7 +3,10 @@ import { registerRows } from "./metric-rows.ts";
 
 const NO_PROXY = "Of `etcd grpc-proxy`; a member is none: always 0.";
 
-/** Names of the gRPC proxy's metrics, which every etcd shows, being one program. */
+/**
+ * Registers the gRPC proxy's metrics, which are always 0 on a member. Every etcd member exposes them, because etcd's
+ * server and proxy are one binary.
+ */
 export function registerProxyMetrics(metrics: Metrics): void {
   registerRows(metrics, {
     counters: [["etcd_grpc_proxy_events_coalescing_total", NO_PROXY, () => 0]],

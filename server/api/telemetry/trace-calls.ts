@@ -26,7 +26,10 @@ const CODE_NAMES = new Map<number, string>(Object.entries(Code).map(([name, code
   "CANCELLED",
 );
 
-/** Gives each call that is sampled a span, and within it one for each operation, as etcd does with `--enable-distributed-tracing`. */
+/**
+ * Wraps gRPC methods for tracing, as etcd does with `--enable-distributed-tracing`. Each sampled call gets a span, with
+ * a child span for each operation.
+ */
 export function traceCalls(
   methods: readonly BoundMethod[],
   tracer: Tracer,

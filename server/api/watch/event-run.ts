@@ -10,8 +10,9 @@ export const MAX_MERGED_REVISIONS = 1000;
 const RUN_BYTES = 96;
 
 /**
- * The events of one response, gathered revision by revision. A run never changes: a longer one points to the one it extends.
- * So watchers of the same keys can share it, and their events are gathered and encoded once.
+ * The events of one watch response, accumulated revision by revision. A run is an immutable linked list: a longer run
+ * points to the one that it extends. Watchers of the same keys can therefore share a run, and its events are collected
+ * and encoded once.
  */
 export class EventRun {
   /** The revision in the response's header. */

@@ -7,8 +7,9 @@ import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 const holders = new WeakMap<object, Set<HeldRevisions>>();
 
 /**
- * Counts the large revisions that wait in one stream's queue, which its own limit does not bound. Streams that have read a revision in
- * the same pass over history share its events, which count once; each other pass makes a copy.
+ * Charges the large revisions in one watch stream's queue to the client memory budget, because the queue's own limit
+ * does not bound them. Streams that read a revision in the same pass over history share its events, which are charged
+ * once. Every other pass makes a copy.
  */
 export class HeldRevisions {
   readonly #memory: CallMemory | undefined;

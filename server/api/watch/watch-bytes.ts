@@ -7,7 +7,7 @@ export const EVENT_OBJECT_BYTES = 300;
 const REMEMBERED_FROM = 16;
 const knownBytes = new WeakMap<readonly Event[], number>();
 
-/** What events take while they wait, as an estimate. */
+/** Estimates the memory, in bytes, that queued watch events use. */
 export function bytesIn(events: readonly Event[]): number {
   const known = events.length < REMEMBERED_FROM ? undefined : knownBytes.get(events);
   if (known !== undefined) return known;

@@ -18,7 +18,10 @@ class EncodedResponse {
 /** The same events often go to many watchers: they are encoded once. */
 const encodings = new WeakMap<readonly Event[], Promise<readonly Uint8Array[]>>();
 
-/** The codec of responses of which some are in their form on the wire already. */
+/**
+ * Encodes a watch response. A large response has already been encoded in time slices by `encodedResponse`, and its
+ * bytes are returned unchanged.
+ */
 export function watchEncoder(response: unknown): Uint8Array {
   return response instanceof EncodedResponse ? response.wire : encodeWatchResponse(response as WatchResponse);
 }

@@ -53,7 +53,7 @@ export class CallWatches {
   }
 }
 
-/** The events of a watch for a reader that takes one at a time. */
+/** A watch inside the server whose events are pulled one at a time. The Lock and Election services wait on it. */
 export class WatchFeed {
   readonly #handle: WatchHandle;
   readonly #queue = new Fifo<Event>();

@@ -8,7 +8,10 @@ const EVENT_OVERHEAD_BYTES = 8;
 /** Events that are measured between two pauses. */
 const SLICE_EVENTS = 1000;
 
-/** Splits a response into ones below a size; all but the last say that more follows. A single large event stays whole. */
+/**
+ * Splits a watch response into fragments smaller than `maxBytes`. All but the last have the `fragment` flag set. A
+ * single large event is not split.
+ */
 export function* splitFragments(response: WatchResponse, maxBytes: number): Slices<readonly WatchResponse[]> {
   const fragments: WatchResponse[] = [];
   let events: WatchResponse["events"] = [];

@@ -17,8 +17,9 @@ const FLOOD_EVENTS = 16;
 const LEAST_RESPONSES = 32;
 
 /**
- * Lets a stream rest whose many watchers are told of one revision after the other, so that each gets several in one response. A response
- * costs a client several times what an event in it does.
+ * Batches the responses of a busy watch stream. If many watchers get a response for every revision, the stream pauses
+ * briefly, so that each gets several revisions in one response. A response costs a client several times as much as an
+ * event in it.
  */
 export class WatchPace {
   readonly #clock: Clock;

@@ -16,8 +16,9 @@ const SLICE_EVENTS = 512;
 type Completed = readonly Event[] | number;
 
 /**
- * Adds what each key was before its event, as of the revision before: absent where the key was created or where
- * history is gone. Synchronous if memory holds it all. Nothing is read unless `takeRoom` agrees to the size of the result.
+ * Adds `prev_kv` to watch events: each key's value at the revision before its event. It stays absent if the event
+ * created the key or that revision is compacted. Returns synchronously if all values are in memory. If `takeRoom`
+ * refuses the size of the result, nothing is read and that size is returned.
  */
 export function withPreviousValues(
   node: Node,

@@ -83,7 +83,10 @@ export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
 }
 
-/** What the watchers of one stream have to say, in one row, so that nothing overtakes an event; sent as fast as it is read. */
+/**
+ * The outgoing responses of one watch stream. All its watchers share one FIFO queue, so that no response overtakes an
+ * event. The queue drains as fast as the client reads.
+ */
 export class WatchQueue {
   readonly #options: WatchQueueOptions;
   readonly #tallies: Node["tallies"]["watches"];

@@ -15,8 +15,9 @@ const CODE_NAMES = {
 } as const;
 
 /**
- * Why a client may not watch what it asks for; undefined: it may. The stream goes on: the reason is told as that of a watch
- * that was cancelled at once, in the words that Go clients look for. Permissions are looked at when a watch is made.
+ * Checks that the client may read the keys that it wants to watch. Returns the reason for denial, in the wording that
+ * Go clients match on, or undefined. A denial does not close the stream: the client gets a watch that is canceled
+ * immediately with that reason. Permissions are checked only when a watch is created.
  */
 export function watchRefusal(
   node: Node,

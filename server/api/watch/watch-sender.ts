@@ -31,8 +31,8 @@ export interface WatchSenderOptions {
 }
 
 /**
- * Makes and sends the responses of one stream, one at a time. Events are shared between streams, but each response is a copy:
- * it is made only when the memory for clients has room for it.
+ * Builds and sends the responses of one watch stream, one at a time. Streams share events, but each response is a copy,
+ * so it is built only when it fits in the client memory budget.
  */
 export class WatchSender {
   readonly #options: WatchSenderOptions;

@@ -8,7 +8,7 @@ import { watchRefusal } from "./watch-refusal.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchStream } from "./watch-stream.ts";
 
-/** The Watch service: any number of watchers on one stream. */
+/** etcd's Watch service. One gRPC stream carries any number of watchers. */
 export function watchService(node: Node, access: Access, limits: WatchLimits): Implementation<typeof Watch> {
   return {
     async watch(call) {

@@ -23,7 +23,7 @@ const WATCHER_BYTES = 1024;
 /** And its id alone. */
 const ID_BYTES = 128;
 
-/** The watchers of one stream: what they watch, and when they tell of their progress. */
+/** The state of one Watch stream: creates and cancels its watchers, and sends their progress notifications. */
 export class WatchStream {
   readonly #node: Node;
   readonly #tallies: Node["tallies"]["watches"];

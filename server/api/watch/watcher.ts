@@ -12,7 +12,7 @@ export interface WatchKeeper {
   onCompacted(watch: Watcher): void;
 }
 
-/** One watcher of a stream: what it is given goes into the stream's queue. */
+/** One watcher of a stream. It receives events from the watch hub and puts them in the stream's queue. */
 export class Watcher implements WatchSink {
   readonly voice: WatchVoice;
   readonly #queue: WatchQueue;
