@@ -55,15 +55,15 @@ test("the examples have the types that the package declares", () => {
 /** Against etcd itself only in `npm run verify`: a minute and a half. */
 const SERVERS = process.env["KVORUM_EXAMPLES"] === "all" ? ["source", "etcd"] : ["source"];
 
+/** The members of `kvorum dev`, which the examples name. */
+const DEV_ENDPOINTS = ["127.0.0.1:2379", "127.0.0.1:2389", "127.0.0.1:2399"];
+
 test.each(SERVERS)("every example runs against %s", async (server) => {
   const cluster = await clusterOf(server);
-  const [first = "", ...rest] = cluster.endpointsFlag.split(",");
+  const endpoints = cluster.endpointsFlag.split(",");
   for (const [at, { isRun, text }] of EXAMPLES.entries()) {
     if (!isRun) continue;
-    const here = text
-      .replaceAll("127.0.0.1:2379", first)
-      .replaceAll("127.0.0.1:22379", rest[0] ?? "")
-      .replaceAll("127.0.0.1:32379", rest[1] ?? "");
+    const here = text.replaceAll(/127\.0\.0\.1:\d+/g, (address) => endpoints[DEV_ENDPOINTS.indexOf(address)] ?? "");
     installed.write(`run-${String(at)}.ts`, here);
     expect([text, installed.run(`run-${String(at)}.ts`)]).toEqual([text, expect.stringMatching(/\S/)]);
   }
