@@ -20,7 +20,7 @@ interface Options extends ReleaseRequest {
 
 const read = (file: string): string => readFileSync(join(repositoryRoot, file), "utf8");
 
-/** `npm run release`: docs/releases.md. */
+/** `npm run release`: docs/internals/releasing.md. */
 const program = new Command("npm run release --")
   .description("Makes the files of a release in a folder. Publishes nothing.")
   .requiredOption("--repository <owner/name>", "the repository on GitHub that will have the release")

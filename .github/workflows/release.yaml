@@ -1,4 +1,4 @@
-# A tag vX.Y.Z makes a release and publishes it. A run by hand only makes the files. See docs/releases.md.
+# A tag vX.Y.Z makes a release and publishes it. A run by hand only makes the files. See docs/internals/releasing.md.
 name: release
 
 on:
