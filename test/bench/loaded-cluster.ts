@@ -92,7 +92,7 @@ function warmUps(runs: readonly BenchmarkRun[], total: number): readonly Benchma
         total: Math.ceil(Math.min(most, run.total / 2)),
       })),
     ),
-    // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/speed.md).
+    // What is done once a batch has run seldom so far, and V8 would compile it while a lone client is measured (docs/performance.md).
     ...runs.filter(({ clients }) => clients === 1).map((run) => ({ ...run, total: Math.ceil(total / 3) })),
   ];
 }
