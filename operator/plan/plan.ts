@@ -23,9 +23,11 @@ import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-mem
 import { steadyState } from "./cluster/steady-state.ts";
 
 /**
- * What the operator does next: exactly one step. Nothing is remembered but what the observation says was latched, so
- * that whoever asks, a new operator after a crash included, gets the same answer. The first rule that has something to
- * say decides.
+ * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
+ * the first that returns a decision wins.
+ *
+ * The function is pure. It knows of earlier reconciles only what the status records (`observation.latched`), so an
+ * operator that restarts after a crash reaches the same decision.
  */
 export function plan(observation: Observation): Decision {
   const decision =
@@ -37,12 +39,12 @@ export function plan(observation: Observation): Decision {
   return orWait(observation, decision);
 }
 
-/** What the cluster itself needs next, as far as its pods and members are concerned. */
+/** Chooses the next step for the cluster's pods and members. A restore in place or a recovery takes precedence. */
 function course(observation: Observation): Decision {
   return replaceData(observation, life) ?? recover(observation, life(observation));
 }
 
-/** From the founding on. */
+/** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */
 function life(observation: Observation): Decision {
   return (
     clusterIdentity(observation) ??
@@ -53,7 +55,10 @@ function life(observation: Observation): Decision {
   );
 }
 
-/** What is begun is ended first; what is broken is mended next; only then the wanted size and template count. */
+/**
+ * The rules for a cluster that has a quorum. The order matters: finish a change in progress, then repair failures, and
+ * only then apply the desired size and pod template.
+ */
 function planWithQuorum(observation: Quorate): Decision {
   return (
     foreignChanges(observation) ??

@@ -40,9 +40,9 @@ export type DeletionStep =
   | { readonly kind: "Wait"; readonly message: string; readonly retryMs: number };
 
 /**
- * Decides about a backup that is being deleted: the upload stops first, then a Job deletes what is stored. It never hangs
- * for ever: after a minute without the store, or an hour without success, the object is let go and says what it leaves
- * behind.
+ * Chooses the next step for an EtcdBackup that is being deleted: stop the upload, then run a Job that deletes the
+ * snapshot. The deletion never blocks forever. After a minute without the store, or at most an hour without success,
+ * the finalizer is removed and the step reports what is left behind.
  */
 export function deletionStep(observation: DeletionObservation): DeletionStep {
   const { backup, nowMs } = observation;

@@ -3,7 +3,7 @@ import { timestamp } from "../../types/condition.ts";
 /** A status takes messages of 4096 characters; logs and answers of the API server may be longer. */
 const MESSAGE_MAX = 2000;
 
-/** A message that fits into a status. */
+/** Truncates a message so that it fits into a status field or a condition. */
 export function clipped(message: string): string {
   return message.length <= MESSAGE_MAX ? message : `${message.slice(0, MESSAGE_MAX)} …`;
 }

@@ -25,8 +25,9 @@ export interface BackupReadiness {
 }
 
 /**
- * Whether backups of a cluster work, by how the last one ended; one that still tries and cannot reach its store counts,
- * too. It says nothing about the cluster itself, which serves without backups.
+ * Computes a cluster's BackupReady condition and `status.lastBackup` from the outcome of its latest backup. A running
+ * backup that cannot reach its store also counts as a failure. The condition says nothing about the health of the
+ * cluster, which serves without backups.
  */
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: BackupsOfCluster): BackupReadiness {
   const own = backups.filter(({ status }) => status?.clusterUID === undefined || status.clusterUID === clusterUid);

@@ -4,7 +4,10 @@ import type { EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import { outcomeOf } from "./ended-backup.ts";
 
-/** The annotation of a finished backup. Tools that copy objects drop the status and keep annotations. */
+/**
+ * The status of a finished EtcdBackup, stored in an annotation so that a copy of the object can be recognized. Tools
+ * that copy objects drop the status and keep annotations.
+ */
 interface BackupRecord {
   /** Names of the backup, its cluster and its store. A copy that changes one of them is a new backup. */
   readonly of: string;

@@ -43,8 +43,9 @@ export interface ScheduleDecision {
 }
 
 /**
- * Begins a backup for the newest time that has come, and none for those before it: a backup is of now, and several at once
- * are worth no more than one. While one runs, none is begun.
+ * Decides which due time of an EtcdBackupSchedule gets a backup, and which are skipped. Only the latest gets one: a
+ * backup captures the current data, so several at once are worth no more than one. No backup starts while another
+ * backup of the schedule is running.
  */
 export function scheduleDecision(observation: ScheduleObservation): ScheduleDecision {
   const { dueMs, begunMs } = observation;

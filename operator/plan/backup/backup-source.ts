@@ -3,7 +3,7 @@ import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
 import { memberClientUrl, ordinalOfPod } from "../../types/names.ts";
 
-/** Where a snapshot of a cluster can be had, or why nowhere at the moment. */
+/** The members or the volume that a backup reads from, or the reason why none is available. */
 export type BackupSource =
   | {
       readonly kind: "Ready";
@@ -21,8 +21,8 @@ export type BackupSource =
   | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
 
 /**
- * The members to take a snapshot from: healthy followers, the furthest one first, and the leader only after them. One that is
- * wished for by its pod's name need not be healthy: it may be all that is left.
+ * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader. A
+ * member that the backup names (`wish`) need not be healthy, because it may be the only one left.
  */
 export function backupSource(name: string, cluster: EtcdCluster | undefined, wish?: string): BackupSource {
   if (!cluster) return unavailable("ClusterNotFound", `there is no EtcdCluster ${name} in this namespace`);

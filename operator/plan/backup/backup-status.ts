@@ -12,7 +12,7 @@ export type StoredBackup = Extract<JobResult, { readonly ok: true; readonly comm
 /** The reason of `Failed` after a Job was lost: it is begun once more, and a second loss is final. */
 export const JOB_LOST = "JobLost";
 
-/** A backup that waits for something before its Job can be made. */
+/** The status of an EtcdBackup whose Job cannot be created yet. Each function below builds the status of one stage. */
 export function pendingStatus(
   backup: EtcdBackup,
   { reason, message }: { readonly reason: string; readonly message: string },

@@ -22,7 +22,7 @@ export interface BackupObservation {
   readonly upload: JobOutcome;
 }
 
-/** What comes next for a backup. Every one may be repeated, also after a crash at any line. */
+/** The next action for an EtcdBackup. Every step is safe to repeat, even after a crash at any point. */
 export type BackupStep =
   /** It cannot begin yet. */
   | ({ readonly kind: "Wait" } & JobTrouble)
@@ -50,7 +50,9 @@ export type BackupStep =
 /** What is known of a snapshot before it exists. */
 export type BackupLatch = Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>;
 
-/** Decides about a backup that is not being deleted. */
+/**
+ * Chooses the next step for an EtcdBackup that is not being deleted, from its status and the state of its upload Job.
+ */
 export function backupStep(observation: BackupObservation): BackupStep {
   const { backup, upload } = observation;
   switch (backup.status?.phase) {

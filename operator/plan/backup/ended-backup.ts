@@ -2,7 +2,7 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import type { EndedBackup } from "./retention.ts";
 
-/** A backup as retention judges it; undefined while it has not ended, and when it is going already. */
+/** Summarizes a finished EtcdBackup for the retention rules. Undefined if it is unfinished or already being deleted. */
 export function endedBackup(backup: EtcdBackup, isInUse: boolean): EndedBackup | undefined {
   const outcome = outcomeOf(backup);
   const { metadata, status } = backup;

@@ -7,8 +7,10 @@ export interface JobTrouble {
 }
 
 /**
- * How a Job stands. `result` undefined: it succeeded, and what it came to can no longer be read. Not `isOver`: it would go
- * on trying, in vain. `isHeldBySidecar`: the work has ended, but an injected sidecar keeps the pod and the Job running.
+ * The observed state of a backup or restore Job.
+ * - `result` is undefined if the Job succeeded but its result can no longer be read.
+ * - `isOver` is false if Kubernetes would keep retrying a Job that cannot succeed.
+ * - `isHeldBySidecar` means that the work has finished, but an injected sidecar keeps the pod and the Job running.
  */
 export type JobOutcome =
   | { readonly kind: "Missing" | "Terminating" }

@@ -14,7 +14,7 @@ export type ScheduleTimes =
   | { readonly kind: "Times"; readonly dueMs: readonly number[]; readonly nextMs: number }
   | { readonly kind: "Invalid"; readonly problem: string };
 
-/** What is known of a schedule and its backups. */
+/** The observed state of an EtcdBackupSchedule and its backups: the input for scheduling, retention and its status. */
 export interface ObservedSchedule {
   readonly nowMs: number;
   readonly schedule: EtcdBackupSchedule;

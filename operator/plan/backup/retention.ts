@@ -12,16 +12,18 @@ export interface EndedBackup {
   readonly isInUse: boolean;
 }
 
-/** Which backups to keep; what is beyond either bound goes. */
+/** A schedule's retention policy. A backup that exceeds either limit is deleted. */
 export interface Retention {
   readonly keepLast?: number | undefined;
   readonly maxAgeMs?: number | undefined;
 }
 
 /**
- * The backups to delete, the oldest first. Each life of a cluster is counted apart, and so are backups that succeeded and
- * those that failed: failures never push out what could be restored. The newest verified backup of each life stays whatever
- * the bounds say (the newest one that succeeded, while none is verified), and so does one that is being restored.
+ * Returns the backups that the retention policy deletes, oldest first.
+ *
+ * Each incarnation of a cluster is counted separately. So are successful and failed backups, so that failures never
+ * displace a restorable backup. Whatever the limits, a backup that is being restored is kept, and so is the newest
+ * verified backup of each incarnation (or the newest successful one, if none is verified).
  */
 export function beyondRetention(
   backups: readonly EndedBackup[],

@@ -14,7 +14,7 @@ type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 /** As many as the list in the status takes. */
 const ACTIVE_MAX = 16;
 
-/** The whole status of a schedule: what was decided is done by now. */
+/** Computes the complete status of an EtcdBackupSchedule. Call it after the decision has been executed. */
 export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDecision): EtcdBackupScheduleStatus {
   const { nowMs, schedule, times, begunMs, active, ended, backups } = observed;
   const { metadata, status } = schedule;

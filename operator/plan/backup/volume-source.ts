@@ -10,7 +10,10 @@ export interface MemberVolume {
   readonly hasPod: boolean;
 }
 
-/** Whether a Job may read that volume. It must never be in the way of a member. */
+/**
+ * Decides whether a backup may read a member's volume directly. The Job must never block a member, so the volume is
+ * available only while its member has no pod.
+ */
 export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, hasPod }: MemberVolume): BackupSource {
   const { clusterID, restoring } = cluster?.status ?? {};
   const clusterId = clusterID ?? restoring?.formerClusterID;

@@ -2,7 +2,10 @@ import { RETRY_MS, wait } from "./decide.ts";
 import type { Decision } from "./decision.ts";
 import type { Observation } from "./observation.ts";
 
-/** Authentication goes off before another member restarts: the next one may take clients without a certificate. */
+/**
+ * Disables authentication when `spec.auth` asks for it. This rule runs before the rollout, because the next member to
+ * restart may accept clients that have no certificate.
+ */
 export function authenticationOff({ cluster: { auth }, latched }: Observation): Decision | undefined {
   if (auth?.wanted !== false || auth.isOn !== true) return undefined;
   const message = "authentication is turned off, as spec.auth says";
@@ -10,7 +13,10 @@ export function authenticationOff({ cluster: { auth }, latched }: Observation): 
   return { step: { kind: "DisableAuth" }, reason: "ChangingAuthentication", message, ...(operation && { operation }) };
 }
 
-/** It goes on last: whoever looks after the members needs a certificate from then on, and each member has to take one. */
+/**
+ * Enables authentication when `spec.auth` asks for it, or reports what prevents that. This rule runs last: from then on
+ * the operator needs a client certificate to manage the members, so every member must already accept one.
+ */
 export function authenticationOn({ cluster: { auth, tls } }: Observation): Decision | undefined {
   if (auth?.isOn === true && auth.keepsTls) {
     const message =

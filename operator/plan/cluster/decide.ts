@@ -5,17 +5,19 @@ import type { Operation } from "./operation.ts";
 import type { ClusterReason } from "../../types/condition-reason.ts";
 import type { None, Step, Wait } from "./step.ts";
 
-/** How soon to look again at what changes without an event. */
+/** How soon to reconcile again, by what the operator waits for. Some changes cause no watch event. */
 export const RETRY_MS = {
-  /** A process that starts, catches up or elects. */
+  /** A member process that is starting, catching up or electing a leader. */
   process: 1000,
-  /** A pod or a claim, whose changes are events too. */
+  /** A pod or a claim. Its changes also cause watch events. */
   pod: 5000,
-  /** What only a person can change. */
+  /** A problem that only a person can fix. */
   person: 30_000,
 } as const;
 
-/** To do something, as part of that operation. */
+/**
+ * Builds a decision to execute `step`. If the step is part of an operation, its kind becomes that operation's phase.
+ */
 export function act(
   step: Exclude<Step, None | Wait>,
   reason: ClusterReason,
@@ -25,14 +27,14 @@ export function act(
   return { step, reason, message, ...(inFlight && { operation: { ...inFlight, phase: step.kind } }) };
 }
 
-/** To let something else happen first. The operation stays in flight, in the phase that it is in. */
+/** Builds a decision to wait and reconcile again after `retryMs`. The given operation keeps its current phase. */
 export function wait(reason: ClusterReason, message: string, retryMs: number, inFlight?: Operation): Decision {
   return { step: { kind: "Wait", retryMs }, reason, message, ...(inFlight && { operation: inFlight }) };
 }
 
 /**
- * The operation of that type on that target: the one in flight, if it is that one, else a new one. Whoever says more
- * about it (the member that joins) spreads it.
+ * Returns the operation in progress if it has this type and target, and a new operation otherwise. To add details, such
+ * as the joining member, the caller spreads the result.
  */
 export function operation(
   { nowMs, latched }: Observation,
@@ -45,7 +47,7 @@ export function operation(
   return { type, phase, target, startedMs: nowMs, attempt: 1 };
 }
 
-/** "since" and a moment, for messages that must not change while they are true. */
+/** Formats "since <timestamp>". Unlike an elapsed time, this keeps a message unchanged while it is true. */
 export function since(ms: number): string {
   return `since ${timestamp(ms)}`;
 }

@@ -3,14 +3,18 @@ import type { ClusterReason } from "../../types/condition-reason.ts";
 import type { Step } from "./step.ts";
 
 /**
- * What to do now, and why. Executing it: write `operation` to `status.operation` (undefined: clear it) unless it is
- * there already, then do the step, then observe again. If the write fails, the step is not done.
+ * The result of planning: the next step, and the reason for it.
+ *
+ * The controller executes a decision in this order:
+ * 1. Write `operation` to `status.operation` if it differs. Undefined clears the field.
+ * 2. Execute the step, but only if that write succeeded.
+ * 3. Observe again.
  */
 export interface Decision {
   readonly step: Step;
-  /** What is in flight from this moment on. */
+  /** The operation that is in progress from this decision onward. */
   readonly operation?: Operation;
   readonly reason: ClusterReason;
-  /** A sentence for people: what is done or waited for, and since when. The same as long as nothing changes. */
+  /** Tells users what the operator is doing or waiting for, and since when. It changes only when the state does. */
   readonly message: string;
 }

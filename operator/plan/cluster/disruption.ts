@@ -2,13 +2,15 @@ import type { Member, Pod } from "./observation.ts";
 import { majority } from "./quorum.ts";
 
 /**
- * How many pods have to stay ready so that evictions never cost three voters or more their quorum. One of two, and a lone
- * one, may always be evicted: a budget that forbids it would hold up the drain of its node for ever, and its data are on the
- * volume. The price is that the cluster does not serve until the pod runs elsewhere.
+ * Computes `minAvailable` of the PodDisruptionBudget: how many pods must stay ready so that evictions never cost a
+ * cluster of three or more voters its quorum.
  *
- * It is right in the middle of a change, too, because it is written before the next step of the change: a learner that is
- * about to get its vote counts already, a voter that is to leave helps nobody any more, and neither does a pod that is still
- * ready after its member was removed.
+ * With one or two voters, one pod may always be evicted. Forbidding that would block the drain of its node forever, and
+ * its data is safe on the volume. The cluster is then unavailable until the pod runs elsewhere.
+ *
+ * The result also holds during a membership change, because the budget is written before the change's next step. A
+ * learner that is about to be promoted already counts as a voter. A voter that is about to leave does not count toward
+ * the quorum, and neither does a pod that is still ready after its member was removed.
  */
 export function readyPodsToKeep(pods: readonly Pod[], members: readonly Member[], wanted: number): number {
   const voting = members.filter(({ isLearner }) => !isLearner);

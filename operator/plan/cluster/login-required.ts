@@ -32,7 +32,10 @@ export function restartForLogin(observation: Observation): Decision | undefined 
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }
 
-/** A cluster that serves has a quorum, although nobody tells the operator who is in it. */
+/**
+ * Waits with the reason LoginRequired if members serve but authentication locks the operator out. A cluster that serves
+ * has a quorum, even though the operator cannot read its member list.
+ */
 export function loginRequired(observation: Observation): Decision | undefined {
   const serving = servingBehindLogin(observation);
   if (serving.length === 0) return undefined;

@@ -3,7 +3,10 @@ import { podName } from "../../types/names.ts";
 import { since } from "./decide.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 
-/** The pod of an ordinal, if there is one. */
+/**
+ * Finds the pod with this ordinal. The functions in this file relate the observed members to their pods and claims, and
+ * describe their health.
+ */
 export function podAt({ pods }: Observation, ordinal: number | undefined): Pod | undefined {
   return pods.find((pod) => pod.ordinal === ordinal);
 }

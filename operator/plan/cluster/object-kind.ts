@@ -1,4 +1,4 @@
-/** The kinds of a cluster's objects, beside its pods. */
+/** The kinds of Kubernetes object that the operator applies for a cluster. The StatefulSet creates the pods. */
 export type ObjectKind =
   | "Secret"
   | "ServiceAccount"

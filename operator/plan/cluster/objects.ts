@@ -6,7 +6,7 @@ import { isBackingOff, refusalKey, refusalText } from "./refusal-backoff.ts";
 import type { ApplyObject } from "./step.ts";
 import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 
-/** Nothing is made for an EtcdCluster that could go without a word. */
+/** Adds the finalizer before any object is created, so that the operator never misses the cluster's deletion. */
 export function addFinalizer({ cluster, latched }: Observation): Decision | undefined {
   if (cluster.held) return undefined;
   const message = "the EtcdCluster gets its finalizer, then its objects are made";
@@ -19,9 +19,11 @@ export function addFinalizer({ cluster, latched }: Observation): Decision | unde
 }
 
 /**
- * Before the next step of a cluster's course its objects are made what they should be, one at a time. One that is refused
- * holds up only what cannot be without it. The status tells of the course, and never that all is as wanted while something
- * is not.
+ * Brings the cluster's Kubernetes objects to their desired state, one per step, before `course` (the decision about
+ * pods and members) is executed. An object that the API server refuses blocks only the steps that depend on it.
+ *
+ * The status keeps the reason and message of `course`, except that it never reports the desired state as reached while
+ * an object differs.
  */
 export function objectsFirst(observation: Observation, course: Decision): Decision {
   const { latched } = observation;
@@ -43,7 +45,7 @@ function isDue(observation: Observation, object: ClusterObject): boolean {
   return object.kind !== "StatefulSet" || upgradeAfter(observation) === undefined;
 }
 
-/** Whether the status has to tell of it. What is refused is told as that. */
+/** Whether the status must report that this object is being applied. A refused object is reported as a refusal. */
 function isNews({ refusals }: Observation, object: ClusterObject): boolean {
   if (object.state === "Unconfirmed" || object.state === "Aging") return false;
   return !refusals.some(({ key }) => key === refusalKey(stepFor(object)));
@@ -53,19 +55,22 @@ function stepFor({ kind, name }: ClusterObject): ApplyObject {
   return { kind: "ApplyObject", object: kind, name };
 }
 
-/** No pod is the worse for it if these are refused. */
+/** The kinds that pods do not depend on, so pods may start even if these are refused. */
 const BESIDE_PODS: ReadonlySet<ObjectKind> = new Set(["PodDisruptionBudget", "ConfigMap"]);
 
-/** How many pods a StatefulSet that is made now can have, with what is missing. */
+/** How many pods a StatefulSet that is created now may have, given the objects that are still missing. */
 export function possiblePods({ objects }: Observation): number {
   const missing = objects.filter(({ kind, state }) => !BESIDE_PODS.has(kind) && state === "Missing");
   return Math.min(...missing.map(({ podsWithout = 0 }) => podsWithout));
 }
 
 /**
- * Pods are not begun with before their ServiceAccount and the Services are there: under the name of somebody else's they
- * would have his rights, or his clients. Nor before the NetworkPolicy: their ports would be open. Pods that there are go on.
- * And the template says whose data a pod is for: one of before a restore in place, or of a restore that was given up, makes none.
+ * Holds back a step that would create pods too early. Existing pods keep running.
+ * - The ServiceAccount and the Services must exist. If another owner's objects had those names, the pods would get that
+ *   owner's permissions or clients.
+ * - The NetworkPolicy must exist, or the pods' ports would be open.
+ * - The pod template must be for the cluster's current data. A template from before a restore in place, or from an
+ *   abandoned restore, must create no pods.
  */
 function withoutObjects(observation: Observation, { step }: Decision): Decision | undefined {
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;

@@ -10,31 +10,33 @@ import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 
 /**
- * Everything that a decision rests on, as one value. Kubernetes objects may be as old as the informer's cache; `members`
- * and each pod's `process` are asked anew for every observation. Whatever could not be learned is said to be unknown
- * (`members` undefined, a process Unreachable), never guessed.
+ * The observed state of one EtcdCluster, and the only input of `plan`.
+ *
+ * Kubernetes objects may be as stale as the informer's cache. `members` and each pod's `process` are queried for every
+ * observation. A value that could not be read is marked as unknown (`members` is undefined, a process is Unreachable)
+ * and is never guessed.
  */
 export interface Observation {
   readonly nowMs: number;
   readonly cluster: Cluster;
   readonly latched: Latched;
-  /** Undefined before it was made. */
+  /** Undefined until the StatefulSet exists. */
   readonly statefulSet: StatefulSet | undefined;
   readonly pods: readonly Pod[];
   readonly claims: readonly Claim[];
-  /** The linearizable member list; undefined if no member answered with a quorum behind it. */
+  /** The member list from a linearizable read. Undefined if no member could confirm it with a quorum. */
   readonly members: readonly Member[] | undefined;
-  /** What the cluster is to have beside its pods, in the order in which it is made. */
+  /** The cluster's Kubernetes objects other than its pods, in the order in which they are created. */
   readonly objects: readonly ClusterObject[];
-  /** Objects that an earlier EtcdCluster of this name has left, as `Kind name`. */
+  /** Objects that an earlier EtcdCluster of this name left behind, as `Kind name`. */
   readonly orphanedObjects?: readonly string[];
-  /** What the API server did not take of late. */
+  /** The steps that the API server refused recently. */
   readonly refusals: readonly Refusal[];
-  /** There is one if the pod template is to change only because the operator is another one. */
+  /** Set if the pod template has to change only because the operator was upgraded. */
   readonly upgrade?: Upgrade;
-  /** There is one as long as a cluster that begins with a backup has no id. */
+  /** Set while a cluster that bootstraps from a backup has no cluster id. */
   readonly filling?: Filling;
-  /** There is one while a restore in place is asked for or under way. */
+  /** Set while a restore in place is requested or in progress. */
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
@@ -42,103 +44,105 @@ export interface Observation {
 
 /** A request to rebuild the cluster from one member. */
 export interface Recovery {
-  /** Name of its pod. */
+  /** The name of that member's pod. */
   readonly member: string;
-  /** Whether the request is about the outage that the cluster is in now. */
+  /** Whether the request refers to the current outage. */
   readonly isCurrent: boolean;
   readonly backups: readonly SurvivorBackup[];
-  /** Once it has begun: the volumes whose members did not run then. */
+  /** Set once the recovery has begun: the volumes whose members were not running at that time. */
   readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
 }
 
-/** The EtcdBackup that a recovery has asked for of one member. */
+/** The EtcdBackup that a recovery requested for one member. */
 export interface SurvivorBackup {
   readonly ordinal: number;
   readonly name: string;
-  /** Unreadable: it has failed, because nothing can be had of its volume. */
+  /** Unreadable: the backup failed because the member's volume cannot be read. */
   readonly state: "Pending" | "Verified" | "Failed" | "Unreadable";
-  /** 0 until it is stored. */
+  /** 0 until the snapshot is stored. */
   readonly revision: number;
   readonly message: string;
 }
 
-/** A restore into this very cluster: other data under the same name. */
+/** A restore in place, which replaces the data of this cluster and keeps its name. */
 export interface Replacement {
-  /** Whether an EtcdRestore waits for the cluster to begin with it. */
+  /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
   readonly isAsked: boolean;
-  /** Whether that one has the data of a member that was left without a quorum: they are not wanted if there is one again. */
+  /**
+   * Whether that restore uses the snapshot of a member that had no quorum. If the quorum returns, it must not begin.
+   */
   readonly isOfSurvivor?: boolean;
-  /** There is one while one is under way. */
+  /** Set while the restore is in progress. */
   readonly begun?: {
-    /** Whether nobody waits for it any more: its EtcdRestore has failed or is gone, or its recovery is void. */
+    /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
     readonly isGivenUp: boolean;
-    /** Whether the former data can be given back: no restore before it has got as far as to put its own in their place. */
+    /** Whether the cluster can return to its former data, which holds unless an earlier restore has replaced it. */
     readonly hasWayBack: boolean;
   };
 }
 
-/** How far the first member's volume is with the backup that it begins with. */
+/** The progress of restoring a backup into the first member's volume. */
 export interface Filling {
-  /** The EtcdBackupStore that the backup is in. */
+  /** The EtcdBackupStore that holds the backup. */
   readonly store: string;
   readonly hasStore: boolean;
-  /** The Job that fills it. */
+  /** The Job that restores the backup. */
   readonly job: JobOutcome;
 }
 
-/** What the EtcdCluster asks for. */
+/** The EtcdCluster's desired state, with the facts about it that planning needs. */
 export interface Cluster {
   readonly name: string;
   readonly uid: string;
   readonly generation: number;
-  /** `spec.replicas`; 0 hibernates. */
+  /** `spec.replicas`. 0 hibernates the cluster. */
   readonly wanted: number;
   readonly paused: boolean;
-  /** Whether it has the operator's finalizer: before that nothing is made for it. */
+  /** Whether the EtcdCluster has the operator's finalizer. No object is created for it until it does. */
   readonly held: boolean;
-  /** Whether its members are behind a NetworkPolicy if the spec says nothing of it. */
+  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
   readonly isRestricted?: boolean;
-  /** Where clients outside of Kubernetes reach the members. */
+  /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside?: readonly { readonly host: string; readonly port: number }[];
   readonly tls: ObservedTls;
-  /** There is one if it matters whether authentication is on. */
+  /** Set if planning needs to know whether authentication is enabled. */
   readonly auth?: Authentication;
-  /** Whether the seed's volume was filled from a backup before it starts. */
+  /** Whether the first member starts on a volume that was restored from a backup. */
   readonly restore: boolean;
-  /** UID of the deleted EtcdCluster whose volumes it is to go on with. */
+  /** The UID of the deleted EtcdCluster whose volumes this one adopts. */
   readonly adopt?: string;
-  /** There is one as soon as the EtcdCluster has a deletion timestamp. */
+  /** Set once the EtcdCluster has a deletion timestamp. */
   readonly deletion?: Deletion;
 }
 
-/** TLS as it is now, or as it will be when there are members. */
+/** The cluster's current TLS state or, while it has no members, the state that they will start with. */
 export interface ObservedTls {
   readonly mode: TlsMode;
-  /** Whether pods that are made now take certificates. */
+  /** Whether pods created from now on use certificates. */
   readonly isAhead?: boolean;
-  /** Of the certificate that is renewed, or expires, first; undefined while there is none. */
+  /** The earliest renewal and expiry times among the certificates. Undefined while there is no certificate. */
   readonly renewalMs?: number;
   readonly expiryMs?: number;
   readonly authorityChange?: CaRotation;
-  /** What an adoption has changed for clients. */
+  /** A message about what an adoption changed for clients. */
   readonly notice?: string;
 }
 
-/** Whether members ask who calls. */
+/** The desired and the observed state of etcd authentication. */
 export interface Authentication {
-  /** `spec.auth.enabled`; undefined: it stays as it is. */
+  /** `spec.auth.enabled`. If it is undefined, the operator leaves authentication as it is. */
   readonly wanted?: boolean;
-  /** Undefined if no member could be asked. */
+  /** Undefined if no member could be queried. */
   readonly isOn?: boolean;
-  /** Whether members go on taking TLS for it, against the spec: nobody has said that it may go off. */
+  /** Whether members keep TLS against the spec, because authentication needs it and the spec does not disable that. */
   readonly keepsTls: boolean;
-  /** Whether it is wanted, and members are not to take clients with TLS alone: only a person knows whether all clients can. */
+  /** Whether authentication is requested while TLS is not required. Only a person knows if all clients can use TLS. */
   readonly lacksTls?: boolean;
-  /** An EtcdUser of the cluster that is not ready: its application would be cut off. */
+  /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
   readonly waitsFor?: string;
 }
 
-/** The EtcdCluster is being deleted. */
+/** The state of an EtcdCluster's deletion. */
 export interface Deletion {
   readonly policy: "Retain" | "Delete" | "SnapshotThenDelete";
   /** The deletion timestamp. */
@@ -147,7 +151,7 @@ export interface Deletion {
   readonly isOrphaning?: boolean;
   /** The backups that were requested to compare the members' volumes. */
   readonly volumeBackups: readonly DeletionBackup[];
-  /** The last backup, once it is requested. */
+  /** The final backup, once it is requested. */
   readonly finalBackup?: DeletionBackup;
 }
 
@@ -156,35 +160,39 @@ export interface DeletionBackup {
   readonly name: string;
   readonly ordinal: number;
   /**
-   * Blocked: its Job cannot be created or cannot create a pod. Whole: it is verified, and holds all of the member's log. Empty and
-   * Unreadable are about this volume alone; Failed is any other failure.
+   * - Blocked: the backup's Job cannot be created, or cannot create a pod.
+   * - Whole: the backup is verified and holds the member's entire log.
+   * - Empty, Unreadable: the backup failed for a reason that concerns only this volume.
+   * - Failed: any other failure.
    */
   readonly state: "Pending" | "Blocked" | "Whole" | "Empty" | "Unreadable" | "Failed";
   readonly createdMs: number;
   readonly terminating: boolean;
-  /** Of the last log entry that it holds; 0 until it is stored. */
+  /** The term and index of the last log entry in the backup. Both are 0 until the snapshot is stored. */
   readonly raftTerm: number;
   readonly raftIndex: number;
   readonly message: string;
 }
 
-/** An object of the cluster, compared with what it should be. */
+/** One of the cluster's Kubernetes objects, compared with its desired state. */
 export interface ClusterObject {
   readonly kind: ObjectKind;
   readonly name: string;
   /**
-   * Missing: there is none that belongs to the cluster. Unwanted: there is one, and there should be none. Unconfirmed: it
-   * looks as it should, but this operator has not applied it yet, and may have to take away what an older one wrote.
-   * Aging: a certificate that is to be renewed, and still valid.
+   * - Missing: no such object belongs to the cluster.
+   * - Unwanted: the object exists and should not.
+   * - Unconfirmed: the object looks correct, but this operator has not applied it yet and may have to remove fields
+   *   that an older operator wrote.
+   * - Aging: a certificate that is still valid and is due for renewal.
    */
   readonly state: "AsWanted" | "Missing" | "Different" | "Unwanted" | "Unconfirmed" | "Aging";
-  /** Of a Secret: so many pods can be made without it. */
+  /** For a Secret: how many pods can be created without it. */
   readonly podsWithout?: number;
 }
 
-/** What was written into the status before an act, and holds across restarts of the operator. */
+/** The facts that the operator records in the status before it acts, so that they survive its restart. */
 export interface Latched {
-  /** `status.clusterID`. Never changes once it is there. */
+  /** `status.clusterID`. Once it is set, only a restore in place changes it. */
   readonly clusterId?: HexId;
   /** `status.seed`. */
   readonly seed?: Seed;
@@ -196,28 +204,30 @@ export interface Latched {
   readonly voters?: number;
   /** `status.learners`. */
   readonly learners?: number;
-  /** `status.members`: all that is known of members that no longer answer. */
+  /** `status.members`, the only source of information about members that have stopped responding. */
   readonly members?: readonly MemberStatus[];
 }
 
-/** The pod that was given leave to found the cluster. */
+/** The seed: the pod that was given the permit to bootstrap the cluster. */
 export interface Seed {
   readonly podUid: string;
-  /** Whether it was ever seen past its permit: from then on its volume is the cluster. */
+  /** Whether the seed was ever seen to start with its permit. From then on, its volume holds the cluster. */
   readonly started: boolean;
 }
 
-/** The one StatefulSet. */
+/** The cluster's StatefulSet. */
 export interface StatefulSet {
   /** `spec.replicas`. */
   readonly replicas: number;
-  /** Whether its controller has seen the template of now: before that no pod's `upToDate` means anything. */
+  /**
+   * Whether the StatefulSet controller has seen the current template. Until then, a pod's `upToDate` is meaningless.
+   */
   readonly templateObserved: boolean;
-  /** Whether its template makes pods for data that are not the cluster's, by a restore in place that begins or is given up. */
+  /** Whether the template is for data other than the cluster's, because a restore in place began or was abandoned. */
   readonly isFormer?: boolean;
-  /** The first ordinal beyond `replicas` whose pod could not start, for it has no certificate. */
+  /** The first ordinal beyond `replicas` whose pod could not start because it has no certificate. */
   readonly firstUncertified?: number;
-  /** Why its controller cannot make a pod that is missing, in the API server's words. */
+  /** The API server's explanation of why the StatefulSet controller cannot create a missing pod. */
   readonly trouble?: string;
 }
 
@@ -230,63 +240,66 @@ export interface Pod {
   readonly terminating: boolean;
   /** Its Ready condition. */
   readonly ready: boolean;
-  /** Whether it was made from the template of now (its controller-revision-hash is the StatefulSet's update revision). */
+  /** Whether the pod has the current template: its controller-revision-hash is the StatefulSet's update revision. */
   readonly upToDate: boolean;
-  /** Since when it is ready, or not ready: the last change of its Ready condition, else its creation. Once it is deleted, its deletion. */
+  /** When the Ready condition last changed, or else when the pod was created. For a terminating pod, its deletion. */
   readonly sinceMs: number;
-  /** Since when it has not answered this operator while its container runs. */
+  /** Since when the pod has not responded to this operator although its container is running. */
   readonly silentSinceMs?: number;
-  /** When it was taken out of the client Service, because its member is about to be removed. */
+  /** When the pod was taken out of the client Service, ahead of its member's removal. */
   readonly withdrawnMs?: number;
-  /** Why its container does not run, in its kubelet's words, as long as it does not. */
+  /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly trouble?: string;
-  /** Whether it was made for data that are not the cluster's any more, by a restore in place. */
+  /** Whether the pod was created for data that a restore in place has since replaced. */
   readonly isFormer?: boolean;
   readonly process: Process;
 }
 
-/** What the process in a pod says about itself on its peer port. */
+/** The state that the process in a pod reports on its peer port. */
 export type Process = Unreachable | Waiting | Starting | LoginRequired | RunningMember;
 
-/** Nothing answers: it may be dead, slow or cut off. Says nothing about its disk. */
+/** The process does not respond. It may be dead, slow or partitioned, so this proves nothing about its disk. */
 export interface Unreachable {
   readonly kind: "Unreachable";
-  /** Why no answer came, in words; undefined while it has no address. */
+  /** Why the request failed. Undefined while the pod has no address. */
   readonly message?: string;
 }
 
-/** It has no leave to start. */
+/** The process is waiting for a permit to start. */
 export interface Waiting {
   readonly kind: "Waiting";
   readonly volume: Volume;
-  /** The member whose data the volume holds or was granted to, if it knows. */
+  /** The member that owns the volume's data or was granted the volume, if the process knows it. */
   readonly memberId?: HexId;
-  /** Of a Foreign volume that could be adopted: whose it is, and which cluster its member is of. */
+  /** For a Foreign volume that could be adopted: the EtcdCluster that owned it, and its member's cluster id. */
   readonly former?: { readonly clusterUid: string; readonly clusterId: HexId };
   readonly message?: string;
 }
 
 /**
- * What a waiting process found in its volume. Empty: a fresh one. Granted: a permit was taken and no raft message was
- * ever sent under it, so another one may take its place. Owned: data that agree with the pod; it is about to start.
- * Lost: a member ran here and its data are gone. Foreign: data of another cluster or pod, which nobody touches.
+ * What a waiting process found on its volume.
+ * - Empty: the volume is new.
+ * - Granted: the process accepted a permit but never sent a Raft message under it, so another permit may replace it.
+ * - Owned: the data belongs to this pod, and the process is about to start.
+ * - Lost: a member ran here, and its data is gone.
+ * - Foreign: the data belongs to another cluster or pod, and is left untouched.
  */
 export type Volume = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 
-/** It has leave and data and does not serve yet. */
+/** The process has its permit and its data, but does not serve yet. */
 export interface Starting {
   readonly kind: "Starting";
   readonly memberId?: HexId;
-  /** What it waits for. */
+  /** What the process is waiting for. */
   readonly message?: string;
 }
 
-/** It runs as a member, and says nothing more of itself: authentication is on, and the operator has no login. */
+/** The process runs as a member but reports no details, because authentication is on and the operator cannot log in. */
 export interface LoginRequired {
   readonly kind: "LoginRequired";
   readonly memberId: HexId;
   readonly clusterId: HexId;
-  /** Whether a quorum agrees on a read through it. */
+  /** Whether a linearizable read through this member succeeds. */
   readonly healthy: boolean;
 }
 
@@ -294,24 +307,24 @@ export interface LoginRequired {
 export interface Claim {
   readonly ordinal: number;
   readonly uid: string;
-  /** Whether it has a deletion timestamp: it goes as soon as no pod uses it, and nothing can bring it back. */
+  /** Whether the claim has a deletion timestamp. It then disappears once no pod uses it, and that cannot be undone. */
   readonly terminating: boolean;
-  /** Whether it was made for this EtcdCluster (its label names the UID), not left behind by an earlier one of that name. */
+  /** Whether the claim's label has this EtcdCluster's UID. An earlier EtcdCluster of this name may have left it. */
   readonly isOurs: boolean;
-  /** The UID that its label names, if it is not ours. */
+  /** The UID in the claim's label, if it is another EtcdCluster's. */
   readonly formerUid?: string;
-  /** Whether it says that a restore has filled its volume for this EtcdCluster. */
+  /** Whether the claim records that a backup was restored into its volume for this EtcdCluster. */
   readonly isFilled?: boolean;
-  /** What it asks for, as a quantity. */
+  /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
 }
 
-/** A row of the member list. A successor is a learner with the ordinal of the voter that it is to replace. */
+/** An entry of the member list. A successor is a learner with the same ordinal as the voter that it will replace. */
 export interface Member {
   readonly id: HexId;
-  /** By the host of its peer URL; undefined: not a pod of this StatefulSet. */
+  /** Derived from the host of the peer URL. Undefined if the member is not a pod of this StatefulSet. */
   readonly ordinal: number | undefined;
-  /** Empty until the member has published itself. */
+  /** Empty until the member has published its name. */
   readonly name: string;
   readonly isLearner: boolean;
 }

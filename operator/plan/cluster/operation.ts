@@ -2,8 +2,10 @@ import type { HexId } from "../../types/hex-id.ts";
 import type { Step } from "./step.ts";
 
 /**
- * The one thing that is under way. It is written to `status.operation` before its step acts: whoever goes on after a
- * crash knows what was begun, for which member, and since when. `startedMs` counts from the first step of an attempt.
+ * The multi-step change that is in progress, such as a scale-up or a rollout. A cluster has at most one.
+ *
+ * The controller writes it to `status.operation` before executing the step, so that after a crash the operator knows
+ * what was begun, for which member, and when. `startedMs` is the time of an attempt's first step.
  */
 export interface Operation {
   readonly type: "Bootstrap" | "ScaleUp" | "ScaleDown" | "Replace" | "Rollout" | "Hibernate" | "Resume" | "Delete";

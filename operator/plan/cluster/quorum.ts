@@ -2,14 +2,17 @@ import type { HexId } from "../../types/hex-id.ts";
 import { isHealthy } from "./member-pod.ts";
 import type { Member, Observation } from "./observation.ts";
 
-/** An observation with a quorum of healthy voters: only from such a one anything is changed. */
+/**
+ * An observation of a cluster that has a quorum of healthy voters. The rules that change the membership take this type,
+ * so they cannot run without a quorum.
+ */
 export interface Quorate extends Observation {
   readonly members: readonly Member[];
 }
 
 /**
- * Whether a majority of the voters is healthy, and said who the members are. Those that are no pods of ours count as healthy:
- * nobody can look at them, and the list itself has a quorum behind it.
+ * Whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this cluster
+ * count as healthy: the operator cannot probe them, and a quorum has confirmed the list itself.
  */
 export function hasQuorum(observation: Observation): observation is Quorate {
   const all = voters(observation);
@@ -17,7 +20,7 @@ export function hasQuorum(observation: Observation): observation is Quorate {
   return all.length > 0 && healthyVoters(observation).length + unseen.length >= majority(all.length);
 }
 
-/** Whether any member has a quorum behind it, even one that the operator cannot reach. */
+/** Whether any member has a quorum, even if the operator cannot reach the voters that form it. */
 export function serves({ members, pods }: Observation): boolean {
   return (
     members !== undefined ||
@@ -28,30 +31,31 @@ export function serves({ members, pods }: Observation): boolean {
   );
 }
 
-/** The smallest number of voters that is more than half of them. */
+/** The size of a quorum among `size` voters: the smallest number that is more than half. */
 export function majority(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-/** The members that vote, as far as they are known. */
+/** The voting members. Empty if the member list is unknown. */
 export function voters({ members = [] }: Observation): readonly Member[] {
   return members.filter((member) => !member.isLearner);
 }
 
-/** The voters that do their part. */
+/** The voters that run in their pods and report that they are healthy. */
 export function healthyVoters(observation: Observation): readonly Member[] {
   return voters(observation).filter((voter) => isHealthy(observation, voter));
 }
 
-/** Whether the voters that stay are a healthy majority of themselves. */
+/** Whether a majority of the remaining voters is healthy if `leaver` is removed. */
 export function keepsQuorumWithout(observation: Observation, leaver: HexId): boolean {
   const healthy = healthyVoters(observation).filter((voter) => voter.id !== leaver);
   return healthy.length >= majority(voters(observation).length - 1);
 }
 
 /**
- * Whether one more member may be added. The server asks for it too (etcd's strict reconfiguration check): counted as
- * down at first, it must not be the one too many. A lone member may grow to two, or nothing ever could.
+ * Whether the healthy voters are still a majority after one more member is added, counting the new member as down. The
+ * server makes the same check (etcd's strict reconfiguration check). A single member may always grow to two, or no
+ * cluster could grow at all.
  */
 export function keepsQuorumWithOneMore(observation: Observation): boolean {
   const size = voters(observation).length;

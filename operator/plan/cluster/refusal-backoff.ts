@@ -7,7 +7,10 @@ import type { Step } from "./step.ts";
 /** Refusals whose words are told at once; of the others only how many there are. */
 const TOLD_MAX = 3;
 
-/** Names a step by what it writes: what is refused to one step is not refused to another. */
+/**
+ * The key under which a step backs off after the API server refuses it. The rules in this file use it to hold that step
+ * back until its retry time. The key names what the step writes, so one refusal does not block other steps.
+ */
 export function refusalKey(step: Step): string {
   if (step.kind === "ApplyObject") return `${step.kind} ${step.object} ${step.name}`;
   if (step.kind === "DeletePod") return `${step.kind} ${step.name}`;

@@ -1,4 +1,4 @@
-/** A step that the API server did not take. */
+/** A step that the API server refused, with the reason and the time at which to retry it. */
 export interface Refusal {
   /** The step, as `refusalKey` names it. */
   readonly key: string;

@@ -5,10 +5,13 @@ import { type Quorate, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
 import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 
-/** So long a kubelet may take to find that a member serves which does serve; after it something is wrong with the pod. */
+/** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;
 
-/** Nothing is left to do but, perhaps, to wait until the last pods have come or gone. */
+/**
+ * The last rule, reached when no other rule has a step to take. It waits for unhealthy members, for pods that are
+ * starting or stopping, or for this cluster's turn in an operator upgrade. Otherwise it reports the desired state.
+ */
 export function steadyState(observation: Quorate): Decision {
   const { pods, cluster, latched } = observation;
   const [sick, late] = troubles(observation);
@@ -27,7 +30,7 @@ export function steadyState(observation: Quorate): Decision {
   return { step: { kind: "None" }, reason: "AsWanted", message: `${String(cluster.wanted)} members, all healthy` };
 }
 
-/** The voters that do not do their part, and those that do and whose kubelet has only to find out. */
+/** Returns messages about the unhealthy voters, and about the healthy ones whose pods are not marked ready yet. */
 function troubles(observation: Quorate): readonly [sick: readonly string[], late: readonly string[]] {
   const sick: string[] = [];
   const late: string[] = [];

@@ -2,9 +2,11 @@ import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
 
 /**
- * One thing to do. Every step may be repeated, also after a crash at any line and from an observation that is one step
- * old: what it names (a member id, a UID) makes the second time do nothing or fail without harm. A step that fails is
- * not retried as such: the next observation decides anew.
+ * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it.
+ *
+ * Every step is safe to repeat, even after a crash at any point or from an observation that is one step old. It names
+ * its target (a member id, a UID), so a second execution does nothing or fails harmlessly. A failed step is not retried
+ * directly: the next reconcile observes and decides again.
  */
 export type Step =
   | None
@@ -41,46 +43,46 @@ export type Step =
   | DeleteBackup
   | RemoveFinalizer;
 
-/** All is as wanted (or paused): look again when something changes. */
+/** Do nothing until something changes. The cluster is in its desired state, or is paused. */
 export interface None {
   readonly kind: "None";
 }
 
-/** Something else has to happen first; it may happen unseen, so look again after that time. */
+/** Wait for something else to happen. It may cause no watch event, so reconcile again after `retryMs`. */
 export interface Wait {
   readonly kind: "Wait";
   readonly retryMs: number;
 }
 
-/** Put the finalizer on the EtcdCluster, so that it does not go before the operator has done its part. */
+/** Add the finalizer to the EtcdCluster, so that it is not removed before the operator has handled its deletion. */
 export interface AddFinalizer {
   readonly kind: "AddFinalizer";
 }
 
-/** Make an object what it should be: create it, change it, or delete it if it should not be there. */
+/** Bring an object to its desired state: create it, update it, or delete it if it should not exist. */
 export interface ApplyObject {
   readonly kind: "ApplyObject";
   readonly object: ObjectKind;
   readonly name: string;
 }
 
-/** Set `spec.replicas`, or make the StatefulSet with it. */
+/** Set the StatefulSet's `spec.replicas`. If the StatefulSet is missing, create it with that size. */
 export interface ScaleStatefulSet {
   readonly kind: "ScaleStatefulSet";
   readonly replicas: number;
 }
 
-/** Create the EtcdBackup of one member for a recovery, by a fixed name. */
+/** Create the EtcdBackup of one member for a recovery. Its name is fixed, so a repeat creates no second one. */
 export interface BackUpSurvivor {
   readonly kind: "BackUpSurvivor";
   readonly ordinal: number;
-  /** The member does not run, and its volume is read. */
+  /** The member is not running, so the backup reads its volume. */
   readonly fromVolume?: true;
 }
 
 /**
- * Write into the status that a restore in place is under way: a new life, and all that it takes to go back. From then on the
- * cluster has no id, and its pods may stop.
+ * Record in the status that a restore in place has begun: a new incarnation (`status.life`), and everything needed to
+ * roll back. From then on the cluster has no id, and its pods may be stopped.
  */
 export interface BeginReplacement {
   readonly kind: "BeginReplacement";
@@ -90,56 +92,58 @@ export interface BeginReplacement {
   readonly volumes?: readonly number[];
 }
 
-/** Write the former life and the former id back: the volumes are as they were. */
+/** Roll back a restore in place by recording the former incarnation and cluster id again. The volumes are unchanged. */
 export interface AbandonReplacement {
   readonly kind: "AbandonReplacement";
 }
 
-/** Write that no restore in place is under way any more. */
+/** Record in the status that the restore in place has finished. */
 export interface EndReplacement {
   readonly kind: "EndReplacement";
 }
 
-/** Make the claim of ordinal 0, as the StatefulSet would make it. One that is there is left as it is. */
+/** Create the claim of ordinal 0 as the StatefulSet would. An existing claim is left unchanged. */
 export interface CreateSeedClaim {
   readonly kind: "CreateSeedClaim";
 }
 
-/** Make the Job that fills the volume of ordinal 0 from a backup. It does nothing to a volume that it has filled before. */
+/**
+ * Create the Job that restores a backup into the volume of ordinal 0. It skips a volume that it has already restored.
+ */
 export interface CreateRestoreJob {
   readonly kind: "CreateRestoreJob";
 }
 
-/** Write on the claim that its volume is filled, and with which revision, if that is known. */
+/** Record on the claim that its volume is restored, and to which revision if that is known. */
 export interface MarkFilled {
   readonly kind: "MarkFilled";
   readonly claimUid: string;
   readonly revision?: number;
 }
 
-/** Delete the Job that fills, and its pods before it. */
+/** Delete the restore Job. Its pods are deleted first. */
 export interface DeleteRestoreJob {
   readonly kind: "DeleteRestoreJob";
 }
 
-/** Post the permit with which the member on the pod's volume goes on, as this EtcdCluster's. */
+/** Post the permit that lets the member on the pod's volume resume as a member of this EtcdCluster. */
 export interface GrantAdopt {
   readonly kind: "GrantAdopt";
   readonly pod: string;
   readonly podUid: string;
   readonly memberId: HexId;
-  /** The cluster that the member is of. */
+  /** The id of the cluster that the member belongs to. */
   readonly clusterId: HexId;
-  /** What the volume has belonged to until now. */
+  /** The UID of the EtcdCluster that has owned the volume until now. */
   readonly formerUid: string;
 }
 
-/** Become the owner of the objects that an earlier EtcdCluster has left, and delete its StatefulSet and pods. */
+/** Take ownership of the objects that an earlier EtcdCluster left behind, and delete its StatefulSet and pods. */
 export interface TakeObjects {
   readonly kind: "TakeObjects";
 }
 
-/** Write on a claim that it is this EtcdCluster's. */
+/** Label a claim as belonging to this EtcdCluster. */
 export interface TakeClaim {
   readonly kind: "TakeClaim";
   readonly ordinal: number;
@@ -147,8 +151,8 @@ export interface TakeClaim {
 }
 
 /**
- * Write `status.seed` = {podUid, now, started: false} under the resourceVersion that was observed, then post the permit
- * that founds the cluster. If the write fails, post nothing.
+ * Write `status.seed` = {podUid, now, started: false} with the observed resourceVersion as a precondition, then post
+ * the permit that bootstraps the cluster. If the write fails, post nothing.
  */
 export interface GrantSeed {
   readonly kind: "GrantSeed";
@@ -168,13 +172,13 @@ export interface LatchCluster {
   readonly clusterId: HexId;
 }
 
-/** MemberAdd as a learner with the peer URL of the ordinal. "Peer URL exists" means that it was done before. */
+/** Call MemberAdd for a learner with the ordinal's peer URL. "Peer URL exists" means that it was already added. */
 export interface AddLearner {
   readonly kind: "AddLearner";
   readonly ordinal: number;
 }
 
-/** Post the permit with which the pod joins as that learner; the initial cluster is the observed members. */
+/** Post the permit that lets the pod join as this learner. The observed members form its initial cluster. */
 export interface GrantJoin {
   readonly kind: "GrantJoin";
   readonly pod: string;
@@ -182,34 +186,36 @@ export interface GrantJoin {
   readonly memberId: HexId;
 }
 
-/** MemberPromote. "Not in sync" means that it has to catch up: the server knows, we do not. */
+/**
+ * Call MemberPromote. Only the server knows whether the learner has caught up, and returns "not in sync" until then.
+ */
 export interface Promote {
   readonly kind: "Promote";
   readonly memberId: HexId;
   readonly ordinal: number;
 }
 
-/** Maintenance/MoveLeader, asked of `from`. */
+/** Call Maintenance/MoveLeader on the member `from`. */
 export interface MoveLeader {
   readonly kind: "MoveLeader";
   readonly from: MemberAtOrdinal;
   readonly to: MemberAtOrdinal;
 }
 
-/** A member, by both of its names. */
+/** A member, identified by both its id and its pod's ordinal. */
 export interface MemberAtOrdinal {
   readonly memberId: HexId;
   readonly ordinal: number;
 }
 
-/** MemberRemove, of a voter or a learner. */
+/** Call MemberRemove for a voter or a learner. */
 export interface RemoveMember {
   readonly kind: "RemoveMember";
   readonly memberId: HexId;
   readonly ordinal: number;
 }
 
-/** kvorum.v1.Membership/Replace, first call: a learner with the same peer URL is added. */
+/** Make the first call of kvorum.v1.Membership/Replace, which adds a learner with the voter's peer URL. */
 export interface StartReplace {
   readonly kind: "StartReplace";
   /** The voter whose disk is lost. */
@@ -217,7 +223,7 @@ export interface StartReplace {
   readonly ordinal: number;
 }
 
-/** kvorum.v1.Membership/Replace again: the learner votes and the old voter is gone, in one change. */
+/** Call kvorum.v1.Membership/Replace again, which promotes the learner and removes the old voter in one change. */
 export interface FinishReplace {
   readonly kind: "FinishReplace";
   /** The voter whose disk is lost. */
@@ -226,31 +232,34 @@ export interface FinishReplace {
   readonly ordinal: number;
 }
 
-/** Make the user root, which the operator is by its certificate, and turn authentication on. */
+/** Create the user root, as which the operator's certificate logs in, and enable authentication. */
 export interface EnableAuth {
   readonly kind: "EnableAuth";
 }
 
-/** Turn authentication off. Users and roles stay. */
+/** Disable authentication. Users and roles are kept. */
 export interface DisableAuth {
   readonly kind: "DisableAuth";
 }
 
-/** Evict the pod under the precondition of its UID, as soon as the disruption budget allows it; the StatefulSet makes a new one if it is to have one. */
+/**
+ * Evict the pod, with its UID as a precondition, once the disruption budget allows it. The StatefulSet re-creates the
+ * pod if its ordinal is still needed.
+ */
 export interface DeletePod {
   readonly kind: "DeletePod";
   readonly name: string;
   readonly uid: string;
 }
 
-/** Delete the claim under the precondition of its UID. It goes when its pod is gone. */
+/** Delete the claim, with its UID as a precondition. Kubernetes removes it once its pod is gone. */
 export interface DeleteClaim {
   readonly kind: "DeleteClaim";
   readonly ordinal: number;
   readonly uid: string;
 }
 
-/** Create an EtcdBackup of a volume, by a fixed name: the last backup, or one that only serves to compare the volumes. */
+/** Create an EtcdBackup of a volume under a fixed name: the final backup, or one that only compares the volumes. */
 export interface FinalBackup {
   readonly kind: "FinalBackup";
   readonly ordinal: number;
@@ -263,7 +272,7 @@ export interface DeleteBackup {
   readonly name: string;
 }
 
-/** Let the EtcdCluster go. What it owns is collected by Kubernetes. */
+/** Remove the finalizer from the EtcdCluster. Kubernetes then garbage-collects the objects that it owns. */
 export interface RemoveFinalizer {
   readonly kind: "RemoveFinalizer";
 }

@@ -2,8 +2,8 @@ import { needsPerson } from "../../types/job-error-code.ts";
 import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
 
 /**
- * How far the volume of a restored cluster's first member is. `revision` undefined: a member had the volume already, so that
- * nothing was fetched, or nobody knows any more.
+ * The progress of restoring a snapshot into the first member's volume. `revision` is undefined if it is no longer
+ * known, or if nothing was fetched because a member already owned the volume.
  */
 export type FetchOutcome =
   | { readonly kind: "NotBegun" }
@@ -16,7 +16,10 @@ export interface FilledVolume {
   readonly revision: number | undefined;
 }
 
-/** How far it is, by the claim, and before that by the Job that fills it. A failed Job is followed by another one. */
+/**
+ * Derives the progress from the claim once that records the restore, and from the restore Job until then. A Job that
+ * failed for a transient reason counts as running, because another Job follows it.
+ */
 export function fetchOutcome(job: JobOutcome, filled: FilledVolume | undefined): FetchOutcome {
   if (filled) return { kind: "Restored", revision: filled.revision };
   switch (job.kind) {

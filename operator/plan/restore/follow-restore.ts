@@ -8,7 +8,7 @@ import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore
 /** So long a seed that is in trouble (no store, no node, no image) is waited for. */
 const TROUBLE_LIMIT_MS = 3_600_000;
 
-/** Follows a restore whose cluster has begun with it, until that is complete. */
+/** Tracks an EtcdRestore after its cluster has begun restoring, and decides whether it waits, completes or fails. */
 export function followRestore(observation: RestoreObservation, cluster: EtcdCluster): RestoreStep {
   const { restore, fetch } = observation;
   const { status, metadata } = cluster;

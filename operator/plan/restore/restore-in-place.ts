@@ -6,8 +6,9 @@ import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore
 import type { RestoreSnapshot } from "./restore-source.ts";
 
 /**
- * Decides about a restore into an EtcdCluster that there is. The cluster is asked for it when the snapshot has been read to its
- * end, and does the rest itself: it does not stop for a backup that is not there, or not whole.
+ * Chooses the next step for an EtcdRestore into an existing EtcdCluster. A Job first reads the whole snapshot, so that
+ * the cluster never stops for a missing or damaged backup. The restore then asks the cluster to replace its data, and
+ * the cluster's controller does the rest.
  */
 export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   const { restore, cluster } = observation;

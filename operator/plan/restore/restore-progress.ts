@@ -4,7 +4,7 @@ import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";
 
-/** What a decision about a restore rests on. */
+/** The observed state of an EtcdRestore, and the only input of `restoreStep`. */
 export interface RestoreObservation {
   readonly nowMs: number;
   readonly restore: EtcdRestore;
@@ -22,7 +22,7 @@ export interface RestoreObservation {
 
 type Phase = NonNullable<EtcdRestoreStatus["phase"]>;
 
-/** How far a restore is whose cluster exists. */
+/** The phase that an unfinished EtcdRestore has reached, with the reason and message for its status. */
 export interface RestoreProgress extends JobTrouble {
   readonly phase: Exclude<Phase, "Completed" | "Failed">;
   readonly clusterUid?: string;

@@ -28,7 +28,10 @@ export interface RestoreSourceObjects {
   readonly search: JobOutcome;
 }
 
-/** Finds out which snapshot a restore is about. Whether it is one, and intact, the pod sees that fetches it. */
+/**
+ * Resolves an EtcdRestore's `spec.source` to a snapshot in a store. It does not check that the snapshot is valid and
+ * intact: the pod that fetches it does.
+ */
 export function restoreSource(restore: EtcdRestore, objects: RestoreSourceObjects): ResolvedSource {
   const { backupRef, snapshot, latest } = restore.spec.source;
   if (latest) return ofSearch(restore, latest, objects);

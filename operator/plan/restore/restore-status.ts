@@ -5,7 +5,7 @@ import { clipped, waitingSince } from "../backup/backup-message.ts";
 import type { RestoreProgress } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 
-/** A restore that was seen for the first time. */
+/** The first status of a new EtcdRestore. Each function below builds the status of one later stage. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
   const progress = { phase: "Validating", reason: "Validating", message: "the source is looked at" } as const;
   return { ...progressStatus(restore, progress, nowMs), startedAt: timestamp(nowMs) };

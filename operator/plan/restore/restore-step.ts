@@ -3,7 +3,9 @@ import { followRestore } from "./follow-restore.ts";
 import { restoreInPlace } from "./restore-in-place.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 
-/** Decides about a restore. A cluster that it did not make is never touched, unless the restore is to do just that. */
+/**
+ * Chooses the next step for an EtcdRestore. Unless `spec.inPlace` is set, it touches only a cluster that it created.
+ */
 export function restoreStep(observation: RestoreObservation): RestoreStep {
   const { restore, cluster } = observation;
   const { status } = restore;

@@ -30,15 +30,14 @@ export interface Leaf extends Validity {
   readonly issuers: readonly string[];
 }
 
-/** How far a change of authority is. */
+/** The stage of a CA rotation. */
 export type CaRotation = "Announcing" | "Introducing" | "Retiring";
 
 /**
- * The order of a change; undefined while there is none.
- *
- * 1. Announcing: the new authority goes into every Secret. This ends when it is seen there, never by the clock.
- * 2. Introducing: members that are away and running programs get time to read it. The predecessor still signs.
- * 3. Retiring: the new one signs. The former is trusted until all that it signed has expired.
+ * Returns the stage of the cluster's CA rotation, or undefined if none is in progress. The stages are, in order:
+ * 1. Announcing: the new CA is added to every Secret. This stage ends when the CA is seen there, never on a timer.
+ * 2. Introducing: absent members and running applications get time to load the new CA. The previous CA still signs.
+ * 3. Retiring: the new CA signs. The previous CA stays trusted until every certificate that it signed has expired.
  */
 export function caRotation({ current }: Office, leaves: readonly Leaf[], nowMs: number): CaRotation | undefined {
   if (current.trustedSinceMs === Infinity) return "Announcing";

@@ -1,9 +1,9 @@
-/** A day. */
+/** One day. The constants below set the lifetimes of certificates and the timing of a CA rotation. */
 export const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** How long an authority vouches for a cluster. */
+/** How long a cluster's CA certificate is valid. */
 export const AUTHORITY_MS = 3650 * DAY_MS;
-/** How long the certificate of a member or a client is good. */
+/** How long a member or client certificate is valid. */
 export const CERTIFICATE_MS = 365 * DAY_MS;
 /** How long a new authority is trusted before it signs: programs learn of it when they start. */
 export const INTRODUCTION_MS = 90 * DAY_MS;

@@ -6,8 +6,9 @@ export type WantedAccount = Readonly<
 >;
 
 /**
- * What makes an account be as wanted, and nothing if it is. The role comes before the user, so that nobody ever has more than he
- * should, and new permissions before old ones go, so that nobody is without what he keeps.
+ * Lists the changes that bring an etcd user and its role to the desired state. The role changes before the user, so
+ * that the user never has more access than it should. New permissions are granted before old ones are revoked, so that
+ * the user never loses access that it is meant to keep.
  */
 export function accountChanges(wanted: WantedAccount, account: UserAccount): readonly AccountChange[] {
   const { permissions, roles } = account;

@@ -1,8 +1,8 @@
 import type { EtcdUser } from "../../types/etcd-user.ts";
 
 /**
- * Which of several EtcdUsers has the user that all of them name: the one for which it was made, else the oldest. Whoever asks
- * gets the same answer.
+ * Chooses the owner when several EtcdUsers name the same etcd user: the one that the user was created for, or else the
+ * oldest. The choice is deterministic, so all their reconciles agree.
  */
 export function firstUser(users: readonly EtcdUser[]): EtcdUser | undefined {
   return users.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1))[0];

@@ -13,8 +13,9 @@ export type UserDeletionStep =
   | { readonly kind: "Release" };
 
 /**
- * User and role go before their EtcdUser does: its certificate is good for months. What was never made is not looked for, and
- * nobody waits for a cluster that goes itself, or is another one by now.
+ * Chooses the next step for an EtcdUser that is being deleted. The etcd user and role are deleted before the finalizer
+ * is removed, because the user's certificate stays valid for months. The finalizer is removed at once if the user was
+ * never created, or if the cluster is gone, is being deleted or was re-created.
  */
 export function userDeletionStep(
   user: EtcdUser,

@@ -3,7 +3,7 @@ import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
 import type { UserReason } from "../../types/user-reason.ts";
 import { clipped } from "../backup/backup-message.ts";
 
-/** The status of an EtcdUser, which is ready for one reason only. */
+/** Computes the status of an EtcdUser. Its Ready condition is True only for the reason UserReady. */
 export function userStatus(
   { metadata: { generation = 0 }, status }: EtcdUser,
   { reason, message }: { readonly reason: UserReason; readonly message: string },

@@ -22,7 +22,7 @@ export interface UserObservation {
   readonly hasSecret: boolean;
 }
 
-/** What is done next for an EtcdUser. Each may be repeated. */
+/** The next action for an EtcdUser. Every step is safe to repeat. */
 export type UserStep =
   /** Nothing can be done until something else has happened. */
   | { readonly kind: "Wait"; readonly reason: UserReason; readonly message: string }
@@ -38,7 +38,7 @@ export type UserStep =
   | { readonly kind: "SetPassword" }
   | { readonly kind: "None" };
 
-/** What the operator does next for an EtcdUser. */
+/** Chooses the next step for an EtcdUser: check its preconditions, update the etcd account, then write the Secret. */
 export function userStep(observation: UserObservation): UserStep {
   return refusal(observation) ?? accountStep(observation) ?? secretStep(observation);
 }

@@ -13,9 +13,11 @@ const GATHER_MS = 60_000;
 const QUORUM_MS = 600_000;
 
 /**
- * A deleted EtcdCluster leaves its volumes, unless it was told otherwise. One of the same name goes on with them if its spec
- * says whose they were: each member gets leave to go on as what it is, and nobody is founded beside them. Without that
- * wish they are not touched, and the status says how to wish it.
+ * Plans the adoption of the volumes that a deleted EtcdCluster of the same name left behind, as it does by default.
+ *
+ * If `spec.bootstrap.adopt` names their former owner, each member gets a permit to resume with its identity and data,
+ * and no new cluster is bootstrapped beside them. Otherwise the volumes are left untouched, and the status explains how
+ * to adopt them.
  */
 export function adopt(observation: Observation): Decision | undefined {
   const { cluster, latched, replacement, pods } = observation;

@@ -17,8 +17,9 @@ export function unreadVolumes(observation: Observation): readonly number[] {
 }
 
 /**
- * When all pods of a recovery have stopped, and before any volume is changed, a Job reads each of those volumes. One that cannot
- * be read is passed over, and so is a claim that somebody has deleted. Any other failure holds the recovery up.
+ * During a recovery, backs up the volumes of the members that were not running. A Job reads each one after all pods
+ * have stopped and before any volume is changed. An unreadable volume or a deleted claim is skipped. Any other failure
+ * blocks the recovery.
  */
 export function backUpVolumes(observation: Observation): Decision | undefined {
   const { recovery, cluster, latched } = observation;

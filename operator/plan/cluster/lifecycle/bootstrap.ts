@@ -7,9 +7,10 @@ import type { Observation, Pod } from "../observation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 
 /**
- * From nothing to a cluster of one, which all others join. Leave to found it is given to ordinal 0 alone, is latched
- * before it is sent, and is not given again to another volume once the first may have been used: two founders would be
- * two clusters.
+ * Plans the bootstrap of a new cluster with one member, which all other members then join.
+ *
+ * Two initial members would form two clusters. So only ordinal 0 gets the bootstrap permit, the permit is recorded in
+ * the status before it is sent, and no other volume gets it once the first may have used it.
  */
 export function bootstrap(observation: Observation): Decision | undefined {
   const { latched, pods, cluster, statefulSet } = observation;

@@ -4,8 +4,8 @@ import { finalBackup } from "./final-backup.ts";
 import type { Deletion, Observation } from "../observation.ts";
 
 /**
- * The EtcdCluster goes, and its claims with it if they are to. It never hangs on a dead cluster: what can no longer be
- * backed up is kept instead, and the object is let go.
+ * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy says so. A dead cluster never blocks
+ * its deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
 export function deletion(observation: Observation): Decision | undefined {
   const { deletion: asked } = observation.cluster;

@@ -10,8 +10,9 @@ import type { Claim, Filling, Observation } from "../observation.ts";
 const AGAIN_MS = { soon: 60_000, late: 300_000 } as const;
 
 /**
- * Before a cluster that begins with a backup has any pod, a Job fills the volume of its first member. The claim says that
- * it is filled, so that one which takes its place is filled, too. Nobody is founded on a volume without the backup.
+ * Plans the restore of a backup into the first member's volume, for a cluster that bootstraps from a backup. A Job does
+ * this before the cluster has any pod. Completion is recorded on the claim, so a claim that replaces it is restored
+ * too, and the cluster never bootstraps on a volume that lacks the backup.
  */
 export function fillVolume(observation: Observation): Decision | undefined {
   const { filling, pods, statefulSet } = observation;

@@ -21,11 +21,12 @@ export type FinalBackupProgress =
   | { readonly kind: "Failed"; readonly why: string };
 
 /**
- * Takes a last backup that holds every acknowledged write. A running member would acknowledge more writes after its snapshot, and
- * a foreground deletion stops the members anyway, so the pods stop first and the backup reads a volume.
+ * Plans the final backup of a cluster that is being deleted. The backup must hold every acknowledged write.
  *
- * Every acknowledged write is in the logs of a majority. Among the logs of any other majority, the one with the highest last term
- * and index therefore holds them all (Raft thesis 3.6.1). A backup of each volume reveals that position.
+ * A running member would acknowledge more writes after its snapshot, and a foreground deletion stops the members
+ * anyway, so the pods stop first and the backup reads a volume. Every acknowledged write is in the logs of a majority.
+ * Among the logs of any other majority, the one with the highest last term and index therefore holds them all (Raft
+ * thesis 3.6.1). A backup of each volume reveals that position.
  */
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
   const { latched, replacement, statefulSet } = observation;

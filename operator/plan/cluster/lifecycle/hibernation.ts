@@ -8,8 +8,8 @@ import { repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 
 /**
- * Size 0: the pods go, the claims and the membership stay. A cluster without a quorum is not put to sleep, and a learner
- * is removed before: what is known of its progress would be forgotten.
+ * Plans hibernation (`spec.replicas: 0`): the pods stop, and the claims and the membership stay. A cluster without a
+ * quorum is not hibernated. A learner is removed first, because what is known of its progress would be lost.
  */
 export function hibernation(observation: Observation): Decision | undefined {
   const { cluster, statefulSet } = observation;

@@ -1,7 +1,7 @@
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
-/** While `spec.paused`, nothing is done; the status goes on telling what is. What was in flight stays written down. */
+/** Takes no step while `spec.paused` is set. The status is still updated, and keeps the operation in progress. */
 export function pause({ cluster, latched }: Observation): Decision | undefined {
   if (!cluster.paused) return undefined;
   return {

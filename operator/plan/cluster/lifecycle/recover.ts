@@ -11,9 +11,12 @@ import { type Survivor, majoritySurvives, runningMembers, survivors } from "./su
 const STARTING_LIMIT_MS = 120_000;
 
 /**
- * Rebuilds the cluster from the member that `spec.recovery` names, where `course` could only wait for a quorum. The operator never
- * does so unasked: only a person knows that the others are gone. Every survivor is backed up, then `replaceData` stops all pods,
- * backs up the volumes of the others, and restores the named one's backup in place.
+ * Plans the recovery from a lost quorum: rebuilds the cluster from the member that `spec.recovery` names. It overrides
+ * `course` only if that decision is to wait for a quorum. The operator never recovers on its own, because only a person
+ * knows that the other members are gone for good.
+ *
+ * Every surviving member is backed up first. Then `replaceData` stops all pods, backs up the volumes of the other
+ * members, and restores the named member's backup in place.
  */
 export function recover(observation: Observation, course: Decision): Decision {
   const { recovery, cluster } = observation;

@@ -14,7 +14,10 @@ export function quorumLostAt(observation: Observation, { reason }: Decision): st
   return latched.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
 }
 
-/** Says which members the cluster could be rebuilt from, what that would lose, and what to write. */
+/**
+ * Computes the RecoveryPossible condition. After a loss of quorum, it tells the user which members the cluster could be
+ * rebuilt from, which revisions would be lost, and what to write in `spec.recovery`.
+ */
 export function recoveryPossible(
   observation: Observation,
   decision: Decision,

@@ -7,10 +7,14 @@ import type { Observation } from "../observation.ts";
 import { hasQuorum, serves } from "../quorum.ts";
 
 /**
- * A restore into a running cluster's own name. All pods stop, so that two clusters never serve under one name; a Job makes the
- * new data beside the former ones of the first member, and that member founds a cluster of one with them. Until it has leave to
- * do so nothing is lost, and a restore that cannot be done gives the former cluster back. `course` is what a cluster does
- * otherwise: for the new one it is that of a cluster which is to have one member, as long as there are claims of the former one.
+ * Plans a restore in place, which replaces the data of an existing cluster.
+ *
+ * All pods stop first, so that two clusters never serve under one name. A Job writes the restored data beside the first
+ * member's former data, and that member bootstraps a one-member cluster from it. Nothing is lost until the member gets
+ * its permit, so a restore that fails before then rolls back to the former cluster.
+ *
+ * `course` plans the ordinary lifecycle. While claims of the former cluster remain, it is called with a desired size of
+ * one member.
  */
 export function replaceData(
   observation: Observation,

@@ -6,9 +6,9 @@ import type { Operation } from "../operation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
 
 /**
- * A pod that does not do its part and is out of date is restarted before anything else: it costs nothing, and the
- * template of now may be what heals it. So a rollout that was halted goes on as soon as it is reverted. That it does no
- * part is believed when it does not answer and its kubelet does not call it ready either.
+ * Restarts a pod that is both unhealthy and outdated, ahead of the rollout. The restart costs no availability, and the
+ * current template may fix the pod. A stalled rollout therefore resumes as soon as its change is reverted. A pod counts
+ * as unhealthy only if it runs no healthy member and the kubelet does not report it ready either.
  */
 export function restartOutdated(
   observation: Observation,

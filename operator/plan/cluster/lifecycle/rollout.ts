@@ -13,9 +13,10 @@ const STALLED_AFTER_MS = 120_000;
 const SLOW_START_MS = 600_000;
 
 /**
- * Pods that are out of date are restarted one by one, followers first, the leader last and after it handed over. All
- * voters have to be well before the next one goes, so at most one is down, and the first that does not come back halts
- * it. A cluster of one or two has nobody to spare: its restart is a short outage that cannot be avoided.
+ * Plans a rolling update. Outdated pods restart one at a time: followers first, then the leader after it has
+ * transferred leadership. All voters must be healthy before the next restart, so at most one is down, and the first pod
+ * that does not come back halts the rollout. A cluster of one or two members has no voter to spare, so a restart causes
+ * a short, unavoidable outage.
  */
 export function rollout(observation: Quorate): Decision | undefined {
   const { statefulSet, latched } = observation;

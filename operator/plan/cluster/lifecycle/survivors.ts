@@ -1,12 +1,12 @@
 import type { RunningMember } from "../../../types/running-member.ts";
 import type { Observation, Pod } from "../observation.ts";
 
-/** A member that runs and can give a snapshot without a quorum. */
+/** The pod of a running member, which can provide a snapshot even without a quorum. */
 export interface Survivor extends Pod {
   readonly process: RunningMember;
 }
 
-/** The voters that a cluster can be rebuilt from, the best one first. */
+/** Lists the running voters that a recovery can rebuild the cluster from, the most up-to-date one first. */
 export function survivors(observation: Observation): readonly Survivor[] {
   return runningMembers(observation).filter(({ process }) => !process.isLearner);
 }

@@ -9,10 +9,12 @@ export function upgradeAfter({ upgrade, pods }: Observation): string | undefined
 }
 
 /**
- * The cluster whose turn it is after an upgrade of the operator: one at a time, so that a release that harms clusters harms
- * one. Nobody's turn comes while pods are being rolled, or while one that has the new release does not get well. A cluster
- * that does not get on for another reason is passed over: it comes last. Those that are well go first; the order of names
- * makes every look choose the same.
+ * Chooses which cluster rolls its pods next after an operator upgrade. Clusters roll one at a time, so that a harmful
+ * release affects only one.
+ *
+ * No other cluster starts while one is rolling, or while a pod of the new release stays unhealthy. A cluster that is
+ * stuck for another reason goes last, and healthy clusters go first. Sorting by name makes every reconcile choose the
+ * same cluster.
  */
 export function upgradeTurn(fleet: readonly FleetCluster[]): string | undefined {
   const clusters = fleet.toSorted((a, b) => (a.key < b.key ? -1 : 1));

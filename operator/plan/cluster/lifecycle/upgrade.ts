@@ -1,4 +1,4 @@
-/** What an upgrade of the operator means for a cluster: its pods are to be rolled, and so are those of others. */
+/** An operator upgrade as one cluster sees it: its pods need a rolling update, and so may those of other clusters. */
 export interface Upgrade {
   /** `namespace/name` of the cluster that is looked at. */
   readonly key: string;

@@ -2,7 +2,10 @@ import { RETRY_MS, wait } from "../decide.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
-/** All pods are of one cluster, the one that was latched. If not, two of them exist, and any act may hit the right one. */
+/**
+ * Checks that all pods report the same cluster id, the one recorded in the status. If they do not, two clusters exist.
+ * The operator then waits for a person, because any step might damage the one that holds the real data.
+ */
 export function clusterIdentity({ pods, latched }: Observation): Decision | undefined {
   const running = pods.flatMap(({ name, process }) =>
     "clusterId" in process ? [{ name, id: process.clusterId }] : [],

@@ -18,8 +18,8 @@ export function foreignChanges(observation: Quorate): Decision | undefined {
 }
 
 /**
- * A voter that is no pod of ours. What is broken is mended beside it, but nothing that could cost the quorum is begun: nobody
- * here can tell whether it is well.
+ * Waits while the cluster has a voter that is not one of its pods. Repairs still run, because they come earlier in the
+ * plan. No change that could cost the quorum begins, because the operator cannot check that voter's health.
  */
 export function foreignMembers(observation: Quorate): Decision | undefined {
   const stranger = observation.members.find(({ ordinal }) => ordinal === undefined);

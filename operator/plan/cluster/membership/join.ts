@@ -6,7 +6,7 @@ import { complaint, hasFreshVolume, podAt } from "../member-pod.ts";
 import { nextAttempt } from "./next-attempt.ts";
 import { type Quorate, keepsQuorumWithOneMore } from "../quorum.ts";
 
-/** An ordinal that is wanted and has no member gets one, as a learner at first: the lowest whose pod waits for it. */
+/** Plans a scale-up: adds a learner for the lowest desired ordinal that has no member and whose pod waits to join. */
 export function join(observation: Quorate): Decision | undefined {
   const missing = missingOrdinals(observation);
   const [lowest] = missing;

@@ -10,7 +10,10 @@ import { holdsRemovedData, recycle } from "./recycle.ts";
 /** So long a learner may take to catch up before it is removed, to begin afresh or to make room. */
 const LEARNER_LIMIT_MS = 600_000;
 
-/** The one member on its way in, at whatever stage it is. While there is one, no other change of members begins. */
+/**
+ * Plans the next step for the cluster's learner: permit it to join, promote it, or remove it if it cannot finish. No
+ * other membership change begins while a learner exists.
+ */
 export function learner(observation: Quorate): Decision | undefined {
   const joining = observation.members.find((member) => member.isLearner);
   if (joining?.ordinal === undefined) return undefined;

@@ -9,8 +9,8 @@ import { type Quorate, keepsQuorumWithout, voters } from "../quorum.ts";
 const DRAIN_MS = 5000;
 
 /**
- * Voters beyond the wanted size leave, the highest ordinal first. If that one would cost the quorum, one that is dead
- * anyway may go before it. Whoever leads hands over first.
+ * Plans a scale-down: removes the voters beyond the desired size, highest ordinal first. If removing that one would
+ * cost the quorum, an unhealthy one may be removed before it. A leader transfers leadership before it is removed.
  */
 export function leave(observation: Quorate): Decision | undefined {
   const { cluster } = observation;

@@ -7,7 +7,10 @@ import type { Operation } from "../operation.ts";
 import { type Quorate, healthyVoters } from "../quorum.ts";
 import type { MemberAtOrdinal } from "../step.ts";
 
-/** Who is to stop leads no more before it does: a cluster whose leader just vanishes stands still for an election. */
+/**
+ * Transfers leadership away from a member that is about to be restarted or removed. If the leader just disappeared, the
+ * cluster would be unavailable until an election finished.
+ */
 export function moveLeader(
   observation: Quorate,
   from: HexId,

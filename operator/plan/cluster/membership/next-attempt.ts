@@ -2,7 +2,7 @@ import { operation } from "../decide.ts";
 import type { Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 
-/** The operation with which a new learner begins: one attempt more if there was a learner for it before. */
+/** Returns the operation for adding a new learner. If the operation already had a learner, `attempt` goes up by one. */
 export function nextAttempt(observation: Observation, type: "ScaleUp" | "Replace", target: string): Operation {
   const { phase, attempt, startedMs, memberId } = operation(observation, type, target);
   return { type, phase, target, startedMs, attempt: memberId === undefined ? attempt : attempt + 1 };

@@ -6,14 +6,16 @@ import type { Claim, Observation, Pod } from "../observation.ts";
 import { healthyVoters, majority, voters } from "../quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 
-/** So long a cluster that wakes from hibernation is said to be resuming, and not to have lost its quorum. */
+/** How long a cluster that leaves hibernation is reported as Resuming before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
 
 /**
- * Without a quorum nothing is deleted, removed or recreated: whoever is out of reach may come back and be needed. Only
- * members whose pods are not even wanted are asked for, which is how a hibernated cluster wakes up. And pods that are out of
- * date are restarted if they do not answer and our own rollout took them down, or their containers do not run at all: so a
- * reverted template, or more memory, heals even a cluster of which nothing runs.
+ * Plans for a cluster in which the operator sees no quorum. These rules remove no member and delete no claim, because
+ * an unreachable member may return and be needed. They only do the following, and otherwise wait:
+ * - Scale the StatefulSet up until every member has a pod. This is how a hibernated cluster resumes.
+ * - Restart an outdated pod that does not respond, if the operator's own rollout took it down or its container is not
+ *   running. Reverting the template or adding memory can thus fix even a cluster in which nothing runs.
+ * - Restart outdated pods with TLS, if the members serve but authentication locks the operator out.
  */
 export function quorumLost(observation: Observation): Decision {
   return (
@@ -46,7 +48,9 @@ function restartOurs(observation: Observation): Decision | undefined {
   return restartOutdated(observation, inFlight, ours);
 }
 
-/** What is in flight goes on once there is a quorum again. */
+/**
+ * Restarts an outdated pod whose container is not running. The operation in progress resumes when the quorum returns.
+ */
 function restartCrashing(observation: Observation): Decision | undefined {
   const inFlight = observation.latched.operation;
   const crashing = observation.pods.filter(({ process, trouble }) => {
@@ -63,9 +67,9 @@ function waitForQuorum(observation: Observation): Decision {
   return wait(isResuming ? "Resuming" : "QuorumLost", describe(observation), RETRY_MS.process, inFlight);
 }
 
-/** As many as it takes to give every member its pod; nobody says who the members are, but each has a claim. */
+/** How many replicas give every member its pod. If the member list is unknown, the claims show which members exist. */
 function existingReplicas({ members = [], claims, cluster }: Observation): number {
-  // What was left by another EtcdCluster may have members, too, and some of it may be gone.
+  // During an adoption, the former EtcdCluster's claims may hold members too, and some of those claims may be gone.
   const isGathering = cluster.adopt !== undefined;
   const isMembers = ({ isOurs, formerUid }: Claim): boolean => isOurs || (isGathering && formerUid === cluster.adopt);
   const kept = claims.filter((claim) => isMembers(claim) && !claim.terminating);
@@ -93,7 +97,7 @@ function describe(observation: Observation): string {
   return [`${count}; nothing is deleted or removed meanwhile`, ...complaints].join("; ");
 }
 
-/** It may be what the quorum waits for, and only a person can know that it is safe to restart. */
+/** Suggests restarting an outdated pod. The quorum may depend on it, but only a person knows if a restart is safe. */
 function adviceOn(pod: Pod | undefined): string {
   return pod === undefined || pod.upToDate || pod.ready
     ? ""

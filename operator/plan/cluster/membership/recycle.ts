@@ -12,8 +12,8 @@ export function holdsRemovedData({ members }: Quorate, pod: Pod): boolean {
 }
 
 /**
- * Gives a pod a new volume. The claim first: from then on nobody can change his mind, it goes when the pod goes, and the
- * StatefulSet makes both anew.
+ * Gives a pod a new volume by deleting its claim and then the pod. The claim goes first because that cannot be undone:
+ * it disappears with the pod, and the StatefulSet re-creates both.
  */
 export function recycle(observation: Quorate, pod: Pod, inFlight: Operation): Decision {
   const claim = claimAt(observation, pod.ordinal);

@@ -13,8 +13,8 @@ import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 const UNREACHABLE_LIMIT_MS = 600_000;
 
 /**
- * Mends what is known to be broken, one thing at a time. A voter is replaced when its pod says that the disk is lost,
- * and never because it does not answer.
+ * Plans the repair of known failures, one at a time: leftover data of a removed member, an unhealthy outdated pod, or a
+ * lost disk. A voter is replaced only when its pod reports that the disk is lost, never because it does not respond.
  */
 export function repair(observation: Quorate): Decision | undefined {
   return (

@@ -4,7 +4,10 @@ import type { Decision } from "../decision.ts";
 import { possiblePods } from "../objects.ts";
 import type { Quorate } from "../quorum.ts";
 
-/** As many pods as are wanted, and one for every member that is still there. */
+/**
+ * How many replicas the StatefulSet needs: the desired size, or more if a member still has a higher ordinal. `grow` and
+ * `shrink` scale the StatefulSet to this number.
+ */
 export function neededReplicas(observation: Quorate): number {
   return Math.max(observation.cluster.wanted, memberReplicas(observation));
 }

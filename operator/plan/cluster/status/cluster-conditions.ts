@@ -45,7 +45,7 @@ export const WRONG: ReadonlySet<ClusterReason> = new Set([
   "FinalBackupFailed",
 ]);
 
-/** The cluster's conditions, but for those about backups. */
+/** Computes the EtcdCluster's conditions from the observation and the decision, except for BackupReady. */
 export function clusterConditions(observation: Observation, decision: Decision): readonly Update[] {
   return [
     ready(observation, decision),

@@ -5,7 +5,7 @@ import type { EventReason } from "../../../types/event-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 
-/** Something to tell people about a cluster. */
+/** A Kubernetes event to record on an EtcdCluster. */
 export interface ClusterEvent {
   readonly reason: EventReason;
   /** What was done about it, in one CamelCase word. */
@@ -14,8 +14,8 @@ export interface ClusterEvent {
 }
 
 /**
- * What has happened between the status of before and that of now, and what begins. What a single step does is told by
- * `stepEvent`, when it is done.
+ * Derives Kubernetes events from the difference between the previous and the new status, and from the operation that
+ * begins. `stepEvent` reports individual steps, after they have been executed.
  */
 export function clusterEvents(
   observation: Observation,

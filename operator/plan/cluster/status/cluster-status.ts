@@ -16,16 +16,17 @@ import type { Operation } from "../operation.ts";
 import { voters } from "../quorum.ts";
 import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
 
-/** What is told of a cluster beside what was observed. */
+/** The inputs of `clusterStatus` that are not part of the observation. */
 export interface StatusOptions {
-  /** Whether sizes and raft indexes are told anew: they move all the time, and each time would be a write. */
+  /** Whether to refresh database sizes and Raft indexes. They change constantly, and each refresh costs a write. */
   readonly refreshesNumbers: boolean;
   readonly backups: BackupReadiness;
 }
 
 /**
- * The whole status of a cluster: what was observed, what is decided (its operation is in it before the step begins), and
- * what was latched before, which nothing here changes.
+ * Computes the complete status of an EtcdCluster from the observation and the decision. The status includes the
+ * decision's operation, so that it is recorded before the step begins. Facts that earlier steps recorded, such as the
+ * cluster id and the seed, are carried over unchanged.
  */
 export function clusterStatus(
   observation: Observation,
@@ -52,7 +53,7 @@ export function clusterStatus(
     replicas: pods.length,
     readyReplicas: pods.filter(({ ready }) => ready).length,
     selector: selectorText(memberSelector(metadata.name)),
-    // Without a quorum nobody knows: what was known stays.
+    // Without a quorum the member list is unknown, so the previous values stay.
     ...(members && {
       voters: voters(observation).length,
       learners: members.filter(({ isLearner }) => isLearner).length,
@@ -83,7 +84,10 @@ export function clusterStatus(
   };
 }
 
-/** Rows go with their pods, this stays. It moves only when they do, so it causes no write of its own. */
+/**
+ * The highest revision seen on any member. It outlasts the member rows, which disappear with their pods. It changes
+ * only when a row does, so it causes no extra status write.
+ */
 function highestRevision(
   before: EtcdClusterStatus,
   table: readonly MemberStatus[],
@@ -93,7 +97,9 @@ function highestRevision(
   return highest > 0 ? { highestRevision: highest } : {};
 }
 
-/** A message that is too long would make the API server refuse the whole status. */
+/**
+ * Appends the reason's runbook, after truncating the message: a long one would make the API server reject the status.
+ */
 function withRunbook(update: ConditionUpdate & { readonly reason: ClusterReason }): ConditionUpdate {
   const page = RUNBOOKS[update.reason];
   return { ...update, message: clipped(update.message) + (page === undefined ? "" : `; see docs/runbooks/${page}`) };
@@ -108,7 +114,10 @@ function endpointsOf(
   return { client: clientUrl(metadata, hasTls), ...(external.length > 0 && { external: external.join(",") }) };
 }
 
-/** `kept` stays in place of a count that has only moved, but an old zero never hides a client. */
+/**
+ * Counts the members' plaintext client connections while TLS is Optional. The previous count, `kept`, is reused if it
+ * is positive, which saves a write. A previous zero is never reused, because it could hide a client.
+ */
 function plainClients({ cluster, pods }: Observation, kept = 0): { readonly plainConnections?: number } {
   const counts = pods.flatMap(({ process }) => (process.kind === "Running" ? (process.plainConnections ?? []) : []));
   if (cluster.tls.mode !== "Optional" || pods.length === 0 || counts.length < pods.length) return {};
@@ -148,7 +157,7 @@ function writtenOperation({ type, phase, target, memberId, podUid, startedMs, at
   };
 }
 
-/** By their numbers: 0.10.0 is above 0.9.0. */
+/** Sorts versions numerically, so that 0.10.0 comes after 0.9.0. */
 function ascending(versions: readonly string[]): readonly string[] {
   return versions.toSorted((a, b) => {
     const [left, right] = [a, b].map((version) => version.split(/[.-]/).map(Number));

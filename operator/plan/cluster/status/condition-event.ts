@@ -21,7 +21,10 @@ export interface ConditionEvent {
   readonly note: string;
 }
 
-/** Undefined if no condition has another status or reason. The note lists all changes first, because long notes are cut. */
+/**
+ * Builds one event for all conditions whose status or reason changed, or returns undefined if none did. The note lists
+ * the changes first, because long notes are truncated.
+ */
 export function conditionEvent(
   before: readonly Condition[] = [],
   now: readonly Condition[] = [],

@@ -5,8 +5,8 @@ import { complaint, dataOf, isHealthy, leaderOf, ordinalsWithoutPod, podAt } fro
 import type { Member, Observation, Pod } from "../observation.ts";
 
 /**
- * `status.members`: one row for each pod and for each member without one, by ordinal. Where a successor shares a pod with
- * the voter that it replaces, the row is the successor's, whose process it is.
+ * Computes `status.members`: one row for each pod and for each member without a pod, sorted by ordinal. If a learner
+ * shares a pod with the voter that it replaces, the row describes the learner, because that is the running process.
  */
 export function memberTable(observation: Observation, previous: readonly MemberStatus[] = []): readonly MemberStatus[] {
   const { pods, members = [], cluster } = observation;

@@ -20,7 +20,10 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   FinalBackup: "FinalBackupStarted",
 };
 
-/** What to tell people when a step is done, and not before: many are asked for several times until they are possible. */
+/**
+ * Returns the Kubernetes event for a step, if it has one. Record it only after the step has succeeded, because many
+ * steps are attempted several times before they are possible.
+ */
 export function stepEvent({ step: { kind }, message }: Decision): ClusterEvent | undefined {
   const reason = STEP_EVENTS[kind];
   return reason && { reason, action: kind, note: message };
