@@ -28,8 +28,9 @@ export interface ApplyFailureCheckOptions {
 }
 
 /**
- * Decides about an entry that a member cannot work out. If most voters cannot, either, it changes nothing anywhere and all
- * go on; whoever is alone with its outcome ends, before it writes or serves anything that the others do not have.
+ * Decides what happens when a bug keeps this member from applying an entry. The member asks the voters for their
+ * outcome. If most of them failed too, every member skips the entry and continues. A member that disagrees with the
+ * majority exits, so that it does not write or serve state that the others lack.
  */
 export class ApplyFailureCheck {
   readonly #options: ApplyFailureCheckOptions;

@@ -7,8 +7,9 @@ export interface MemberHash {
 }
 
 /**
- * Whose data is wrong, where hashes differ: the members that a majority of the cluster disagrees with. Without a majority
- * nobody can tell, and it is the whole cluster, which `NO_NODE` stands for (etcd's checkPeerHashes). Empty: all agree.
+ * Finds the corrupt members by comparing hashes: those whose hash differs from that of a majority of the cluster.
+ * Returns an empty list if all agree. Without a majority the culprit is unknown, and the result is `NO_NODE`, which
+ * stands for the whole cluster (etcd's checkPeerHashes).
  */
 export function corruptMembers(hashes: readonly MemberHash[], memberCount: number): readonly NodeId[] {
   const groups = Map.groupBy(hashes, ({ hash }) => hash);

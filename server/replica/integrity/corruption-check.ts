@@ -39,7 +39,10 @@ export interface CorruptionCheckOptions {
   readonly compactHashCheckMs: number | undefined;
 }
 
-/** Compares this member's data with its peers' (--corrupt-check-time, and the features InitialCorruptCheck and CompactHashCheck). */
+/**
+ * Detects corruption by comparing this member's hashes with its peers', at startup and periodically on the leader
+ * (--corrupt-check-time, and the feature gates InitialCorruptCheck and CompactHashCheck).
+ */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
   readonly #timers: readonly Timer[];

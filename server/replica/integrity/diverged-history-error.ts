@@ -1,6 +1,9 @@
 import { ExplainedError } from "../../base/explained-error.ts";
 
-/** This member began with other data than its cluster: it must not go on, and nobody but a person can say which are right. */
+/**
+ * The fatal error of a member that was initialized from different data than the rest of its cluster. The member must
+ * exit, because only an administrator can decide which history is right.
+ */
 export class DivergedHistoryError extends ExplainedError {
   override readonly name = "DivergedHistoryError";
 

@@ -25,7 +25,10 @@ export interface HashingOptions {
   readonly tallies?: NodeTallies | undefined;
 }
 
-/** Computes the hashes by which members are compared, in slices beside everything else. */
+/**
+ * Computes the Hash and HashKV checksums by which members' data is compared. It works in time slices, so that other
+ * requests are not blocked.
+ */
 export class Hashing {
   readonly #options: HashingOptions;
   readonly #tallies: NodeTallies;

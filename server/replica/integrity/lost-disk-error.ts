@@ -1,6 +1,9 @@
 import { ExplainedError } from "../../base/explained-error.ts";
 
-/** This member founded its cluster a second time, on an empty disk, and the cluster that it founded first goes on without it. */
+/**
+ * The fatal error of a member that lost its disk and bootstrapped its cluster a second time, while the original cluster
+ * keeps running without it.
+ */
 export class LostDiskError extends ExplainedError {
   override readonly name = "LostDiskError";
 

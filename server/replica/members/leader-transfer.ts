@@ -26,7 +26,7 @@ export interface LeaderTransferOptions {
   readonly electionTimeoutMs: number;
 }
 
-/** Moves leadership away from this member. */
+/** Transfers Raft leadership to another voter: on request, before the leader is removed, and before a shutdown. */
 export class LeaderTransfer {
   readonly #options: LeaderTransferOptions;
   /** Resolves when the last transfer has ended. */

@@ -43,7 +43,10 @@ export interface MemberChangesOptions {
    * holder is not part of does not depend on its log. Resolves also if it could not be moved.
    */
   readonly moveLeaderFrom: (id: NodeId) => Promise<void>;
-  /** Whether every member's /version says that it takes ConfChangeV2 (design decision 5); `mustAnswer`: just now. */
+  /**
+   * Whether every member's /version shows that it is Kvorum, and so accepts ConfChangeV2. With `mustAnswer`, an earlier
+   * response does not count.
+   */
   readonly canUseJoint: (mustAnswer?: boolean) => Promise<boolean>;
 }
 
@@ -64,7 +67,10 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** Requests to change who is in the cluster: guarded, proposed, and answered when the change is in force. */
+/**
+ * Carries out membership changes, one at a time. It checks that a change is safe, proposes it to Raft, and responds
+ * when the change has taken effect.
+ */
 export class MemberChanges {
   readonly #options: MemberChangesOptions;
   readonly #waiters = new Map<bigint, Waiter>();

@@ -22,7 +22,7 @@ export interface MemberPublisherOptions {
   readonly attributes: () => Pick<Member, "name" | "clientUrls"> | undefined;
 }
 
-/** Tells the cluster this member's name and client URLs, until it has been heard. */
+/** Publishes this member's name and client URLs to the cluster through Raft, and retries until they are applied. */
 export class MemberPublisher {
   readonly #options: MemberPublisherOptions;
   readonly #published = Promise.withResolvers<undefined>();

@@ -29,7 +29,10 @@ export interface Replacement {
   readonly successor: Member;
 }
 
-/** Who is in the cluster, to look at and to change, from any member. */
+/**
+ * The membership operations that the API calls: list, add, remove, update, promote and replace. All but `replace` work
+ * on any member, and a follower forwards a promotion to the leader.
+ */
 export class MemberService {
   readonly #options: MemberServiceOptions;
   readonly #tallies: NodeTallies;

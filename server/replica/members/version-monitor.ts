@@ -28,7 +28,10 @@ export interface VersionMonitorOptions {
   readonly propose: (command: Command) => Promise<unknown>;
 }
 
-/** Asks the other members for their versions; the leader makes the lowest the cluster version (peer-protocol §5.8). */
+/**
+ * Polls the other members for their versions. The leader proposes the lowest as the cluster version, and every member
+ * updates its storage version to match.
+ */
 export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   readonly #timer: Timer;
@@ -114,7 +117,10 @@ export class VersionMonitor {
     }
   }
 
-  /** Whether every member takes ConfChangeV2: only Kvorum's do (design decision 5). A member that cannot be asked counts as last heard, unless all that have started `mustAnswer`. */
+  /**
+   * Whether every member accepts ConfChangeV2, which only Kvorum members do. An unreachable member counts by its last
+   * response. With `mustAnswer`, every member that has started must respond now.
+   */
   async allAreKvorum(mustAnswer = false): Promise<boolean> {
     const { selfId, replica } = this.#options;
     const others = this.#others();

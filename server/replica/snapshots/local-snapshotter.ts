@@ -19,7 +19,10 @@ export interface LocalSnapshotterOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Sees to it that the log stays short: every so many entries it is told how far the store has come. */
+/**
+ * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it flushes the store and tells
+ * the log the index up to which entries may be dropped.
+ */
 export class LocalSnapshotter {
   readonly #options: LocalSnapshotterOptions;
   #lastIndex: Index;

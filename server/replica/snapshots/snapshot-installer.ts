@@ -34,7 +34,10 @@ export interface SnapshotInstallerOptions {
   readonly tallies?: NodeTallies | undefined;
 }
 
-/** Turns a received database into a fresh store, beside the present one; one rename puts it in place. */
+/**
+ * Installs a snapshot from the leader. It imports the snapshot into a new store beside the current one, and then
+ * switches to that store with one atomic rename.
+ */
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
   readonly #tallies: NodeTallies;

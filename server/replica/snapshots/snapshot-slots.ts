@@ -15,7 +15,10 @@ interface Slot extends Origin {
   readonly begin: () => void;
 }
 
-/** Whose turn it is to read a database. Followers do not come here: they never queue behind clients. */
+/**
+ * Limits how many snapshots clients download at a time, and shares the slots fairly among hosts and connections.
+ * Snapshots for followers bypass it, so they never queue behind clients.
+ */
 export class SnapshotSlots {
   readonly #taken = new Set<Slot>();
   readonly #waiting = new FairQueue<Slot>();

@@ -43,8 +43,9 @@ export interface SnapshotSourceOptions {
 }
 
 /**
- * Streams this member's state as etcd's snapshot, a bbolt database, from one view of the store: a first pass over the
- * rows lays out the pages, a second sends them. Nothing is written, and memory stays bounded whatever the size.
+ * Streams this member's state as a snapshot in etcd's format, a bbolt database, from one consistent view of the store.
+ * A first pass over the rows lays out the pages, and a second pass sends them. It writes nothing to disk, and its
+ * memory use is bounded for a store of any size.
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;

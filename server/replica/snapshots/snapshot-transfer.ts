@@ -44,7 +44,10 @@ export interface SnapshotTransferOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** The whole state on its way out to a follower, and the leader's state becoming ours. */
+/**
+ * The state machine's side of Raft's snapshot transfer. On a leader it provides snapshots for followers. On a follower
+ * it receives the leader's snapshot and replaces the local state with it.
+ */
 export class SnapshotTransfer implements Pick<
   LogClient,
   "offerSnapshot" | "receiveSnapshot" | "keepSnapshot" | "dropSnapshot" | "installSnapshot"

@@ -26,7 +26,10 @@ export interface AutoCompactorOptions {
   readonly propose: (command: Command, caller?: undefined, asker?: Asker) => Promise<unknown>;
 }
 
-/** Compacts on the leader so that a set time or a set number of revisions of history stays. */
+/**
+ * Implements automatic compaction: the leader periodically proposes a compaction that retains a configured duration, or
+ * number of revisions, of history.
+ */
 export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
   readonly #timer: Timer;

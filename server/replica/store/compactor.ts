@@ -31,7 +31,10 @@ export interface CompactorOptions {
   readonly tallies?: NodeTallies | undefined;
 }
 
-/** Carries out scheduled compactions one after the other, in small steps beside everything else. */
+/**
+ * Deletes the revisions that a compaction has made obsolete. It runs scheduled compactions one at a time, in small
+ * batches, so that other requests are not blocked.
+ */
 export class Compactor {
   readonly #options: CompactorOptions;
   readonly #tallies: NodeTallies;

@@ -7,7 +7,10 @@ import { NodeTallies } from "../node-tallies.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 
-/** Gives the space of deleted rows back to the file system, and to the quota's account. */
+/**
+ * Defragments the store by running a full LevelDB compaction. That returns the space of deleted rows to the file
+ * system, and lowers the database size that counts against the quota.
+ */
 export class Defragmenter {
   readonly #replica: Replica;
   readonly #flusher: StoreFlusher;

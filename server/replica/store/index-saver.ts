@@ -39,7 +39,10 @@ export interface IndexSaverOptions {
 
 type Outcome = "saved" | "added" | "given up";
 
-/** Saves the index of keys in the store beside everything else, and adds to it as writes come, so that the next start is quick. */
+/**
+ * Saves the in-memory key index to the store in the background, and appends to it as writes arrive. The next start
+ * loads the saved index instead of rebuilding it from every record.
+ */
 export class IndexSaver {
   readonly #options: IndexSaverOptions;
   #isRunning = false;

@@ -2,8 +2,8 @@
 export type Unpin = () => void;
 
 /**
- * Reads that still have to fetch records. A compaction may delete rows once every read that began before it is
- * done; reads that begin later cannot name them any more.
+ * Tracks the reads in progress that still have to fetch records. Each holds a pin. A compaction may delete rows once
+ * all pins taken before it are released, because later reads cannot refer to those rows.
  */
 export class Pins {
   readonly #held = new Set<object>();

@@ -106,8 +106,9 @@ class Watcher implements WatchHandle, HubWatcher {
 }
 
 /**
- * Gives every watcher each event exactly once and in order: synced ones get it from the hub while it is applied, the
- * others read history until they have caught up. A watcher that does not read falls back to history.
+ * All watchers of this member. Each gets every event exactly once and in order. A synced watcher gets events from the
+ * watch hub as they are applied. An unsynced watcher reads history until it has caught up. A watcher whose client reads
+ * too slowly becomes unsynced.
  */
 export class Watchers {
   readonly #replica: Replica;
