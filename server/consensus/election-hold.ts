@@ -21,10 +21,14 @@ export interface ElectionHoldOptions {
 }
 
 /**
- * Keeps a member out of elections of which others say that its cluster has gone on without it: from the moment when it ends for that,
- * and from its next start on. If they say it again it ends again (`removal-claims`, `other-data`); if a leader was elected without it, it
- * counts as before. That they talk to it means nothing: they may not have come to the removals in their logs yet, or have an older copy of
- * their disks. It is no loss either, for who was removed is never taken back under its id, and a cluster that has it elects without it.
+ * Keeps a member from campaigning and voting after peers have reported that the cluster continued without it. The hold
+ * begins when the member decides to exit for that reason, and applies again at its next start. If the peers repeat the
+ * report, the member exits again (`removal-claims`, `other-data`). If a leader is elected without it, the hold is
+ * lifted.
+ *
+ * Ordinary messages from peers do not lift the hold: those peers may not have applied the removal yet, or may run on an
+ * older copy of their disks. The hold costs nothing, because a removed member never rejoins under the same ID, and a
+ * cluster that still includes it elects a leader without it.
  */
 export class ElectionHold {
   readonly #options: ElectionHoldOptions;

@@ -18,10 +18,11 @@ export interface PauseDetectorOptions {
 }
 
 /**
- * Time passed is not time observed. After a pause of its process, in a machine that was resumed or after a long collection, a
- * member may be out of office without knowing, and renewals, heartbeats and votes wait in its sockets. A new leader does not
- * know either what its predecessors have committed. Whatever acts because something is due asks here first: it has to wait
- * until this member has heard from the cluster since.
+ * Detects process pauses, and postpones timed work until a quorum has confirmed the leader again.
+ *
+ * After a pause, such as a suspended machine or a long garbage collection, a member may have lost leadership without
+ * knowing it, and lease renewals, heartbeats and votes wait unread in its sockets. Likewise, a new leader does not know
+ * yet what its predecessors committed. Code that acts on a deadline must therefore check `isCurrent` first.
  */
 export class PauseDetector {
   readonly #options: PauseDetectorOptions;

@@ -11,7 +11,7 @@ export function byAddress(urls: readonly ServerUrl[]): Iterable<readonly ServerU
   ).values();
 }
 
-/** Binds a listen URL. A socket in the file system that a killed process has left behind is taken over, as etcd does. */
+/** Binds a listener to a listen URL. As in etcd, a stale Unix socket that a killed process left behind is replaced. */
 export async function bindUrl(listener: SharedListener, url: Parameters<typeof listenTarget>[0]): Promise<void> {
   if ("path" in url && isSocket(url.path) && !(await isServed(url.path))) unlinkSync(url.path);
   await listener.listen(listenTarget(url));

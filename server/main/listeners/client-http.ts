@@ -21,7 +21,10 @@ export interface ClientHttpOptions {
   readonly sources: HttpSources;
 }
 
-/** Plain HTTP for clients: probes and metrics from the start, the JSON gateway as long as there is a member to serve it. */
+/**
+ * The HTTP handlers of the client port. Health checks and metrics are served from the start, and the JSON gateway while
+ * a member is running.
+ */
 export class ClientHttp {
   /** Answers health and metrics alone, on ports that ask nobody who he is. */
   readonly probes: HttpHandler;

@@ -27,8 +27,9 @@ const MAX_CALLERS = 32;
 const MAX_STRANGERS_BYTES = 32 * 1024 * 1024;
 
 /**
- * The peer URLs: bound early like the client's, served once the member knows who it is. Until then requests wait, but for
- * the one that would wait for us while we wait for the asker: it is told at once that nobody is here yet.
+ * Listens on the peer URLs. Like the client URLs they are bound early, and requests wait until the member knows its
+ * identity. The exception is /members, which gets an immediate 503: two bootstrapping members would otherwise wait for
+ * each other's response.
  */
 export class PeerPort {
   readonly #config: Pick<Config, "listenPeerUrls">;

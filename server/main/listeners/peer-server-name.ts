@@ -3,9 +3,9 @@ import { isTlsUrl } from "../../config/server-url.ts";
 import type { PeerTls } from "../../transport/peer-client.ts";
 
 /**
- * The name that the certificates of peers have to have in place of their hosts: the domain that named them, unless an
- * authority of the cluster's own vouches for them. Anybody who answers for the domain could name hosts with certificates
- * that a public authority signed (etcd embed/config.go: PeerURLsMapAndToken).
+ * The TLS server name that peers' certificates must have when the peers were found by DNS discovery: the discovery
+ * domain. Undefined if the cluster has a CA of its own. Without this check, an attacker who forges DNS responses for
+ * the domain could point to hosts with certificates from a public CA (etcd embed/config.go: PeerURLsMapAndToken).
  */
 export function peerServerName({ discovery, initialCluster, peerTls }: Config): string | undefined {
   if (discovery?.kind !== "dns" || peerTls.trustedCaFile !== undefined) return undefined;

@@ -3,7 +3,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { PeerSecurity } from "../../transport/dial-schemes.ts";
 import type { PeerTls } from "../../transport/peer-client.ts";
 
-/** What secures the connections of members to each other; plain values. */
+/** The TLS settings for connections between members, as plain data. */
 export interface PeerTlsSettings {
   /** Undefined: this member has no TLS. */
   readonly files: TlsFiles | undefined;

@@ -14,7 +14,10 @@ import {
 const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
 
-/** What a supervised member answers on its peer port. */
+/**
+ * What an operator-managed member needs to serve the operator's two endpoints on its peer port: one reports the pod's
+ * identity, and the other accepts a permit to start.
+ */
 export interface MemberEndpoints {
   readonly identity: () => IdentityAnswer;
   readonly etcdVersion: string;

@@ -4,8 +4,9 @@ import { nodeHttpSources } from "../node-services.ts";
 import type { Phase } from "./phase.ts";
 
 /**
- * What a supervised member says over plain HTTP on the client port, in every phase. It is alive as long as it can answer:
- * a restart would not bring a permit or a quorum sooner. It is ready when it serves.
+ * The health, version and metrics endpoints of an operator-managed member, in every phase. The liveness check passes as
+ * long as the process responds, because a restart would not bring a permit or a quorum sooner. The readiness check
+ * passes once the member serves clients.
  */
 export function memberHttpSources(standing: () => Phase, metrics: ScrapableMetrics, etcdVersion: string): HttpSources {
   const sources = (): HttpSources => {

@@ -6,8 +6,8 @@ import type { OwnerFile } from "../../volume/owner-file.ts";
 import type { Permit } from "../../volume/permit.ts";
 
 /**
- * The configuration with which a member is started. Only a New permit that nobody has heard of founds a cluster: if any
- * other start finds no log to go on with, it can join, as the member that it was, or fail.
+ * Derives a member's start configuration from its owner file. Only a New permit that has not led to a start yet
+ * bootstraps a cluster. Any other start that finds no log either joins as the member that it was, or fails.
  */
 export function memberStartConfig(config: Config, { state, permit }: OwnerFile): Parsed<Config> {
   const initialCluster = initialClusterOf(permit);

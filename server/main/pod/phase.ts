@@ -5,7 +5,7 @@ import type { OwnerFile } from "../../volume/owner-file.ts";
 import { memberOf } from "../../volume/permitted-member.ts";
 import type { Pod, VolumeState } from "../../volume/volume.ts";
 
-/** How far a supervised member has come. */
+/** The lifecycle phase of an operator-managed member: waiting, starting or running. */
 export type Phase =
   /** Nothing of it runs; `message` says what it waits for. */
   | {

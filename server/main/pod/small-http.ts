@@ -24,7 +24,10 @@ export interface SmallResponse {
 
 export type SmallAnswer = (request: SmallRequest) => Promise<SmallResponse>;
 
-/** Serves over HTTP what such a function answers. Bodies are read where they are wanted. */
+/**
+ * Adapts a function from request to response into an HTTP handler, for endpoints with small bodies. It reads the body
+ * only on the paths that `wantsBody` selects.
+ */
 export function smallHandler(answer: SmallAnswer, wantsBody: (path: string) => boolean): PeerHandler {
   return async (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
