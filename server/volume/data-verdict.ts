@@ -46,8 +46,8 @@ export interface Refusal {
 }
 
 /**
- * Decides from log and store whether they are one member's. Each row of the table "What a start finds" in docs/server.md is
- * a branch here or in `judgePositions`. A first start makes the log, then the store, then writes the first entry: so a
+ * Decides from log and store whether they are one member's. docs/server/data-directory.md lists the cases under "Startup checks".
+ * `judgePositions` compares their positions. A first start makes the log, then the store, then writes the first entry: so a
  * store without its log has lost it, and a log that holds nothing proves that the store beside it was never used.
  */
 export function judgeData(survey: DataSurvey): DataVerdict {
