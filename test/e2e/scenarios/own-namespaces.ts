@@ -27,7 +27,7 @@ export const ownNamespaces: Scenario = {
   },
 };
 
-/** As docs/operator.md says, after both shorter ways have been refused. */
+/** As docs/operator/install.md says, after both shorter ways have been refused. */
 async function giveUpNamespace(test: TestCase): Promise<void> {
   const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
   const isKept = (await deletion("--dry-run=server"))?.includes("take it out of watchNamespaces") === true;
