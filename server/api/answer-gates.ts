@@ -9,22 +9,23 @@ import {
   type TxnRequest,
 } from "../proto/gen/rpc_pb.js";
 
-/** What an answer waits for, besides its caller's rights. */
+/** The consistency level of an RPC: what its response waits for, apart from the permission check. */
 export type Gate =
-  /** Its own entry: it is what applying that gave. */
+  /** Waits until the request's own log entry is applied, and returns the result. */
   | "log"
-  /** A quorum has confirmed who leads since the call, and this member has applied what was committed by then. */
+  /** Waits until a quorum has confirmed the leader and this member has applied what was committed by then. */
   | "linearizable"
-  /** The leader is asked, which knows that it leads and has applied what is committed (`replica/lease-keeper`). */
+  /** Asks the leader, which must be sure of its leadership and have applied its commits (`replica/lease-keeper`). */
   | "leader"
-  /** Nothing: it says what this member has applied, or does, by itself. */
+  /** Does not wait. The response reflects this member's applied state, or an action local to this member. */
   | "own-state"
-  /** It is put together from calls of other services, each behind its own gate. */
+  /** Is built from calls to other services, each with its own consistency level. */
   | "composed";
 
 /**
- * The gate of every RPC, as etcd 3.6 has it (etcdserver/v3_server.go). Whatever answers from the replicated state goes
- * through here: a member that is behind would otherwise deny what its client was just told elsewhere.
+ * The consistency level of every RPC, as in etcd 3.6 (etcdserver/v3_server.go). Every handler that responds from the
+ * replicated state uses this table. Otherwise a lagging member could contradict what another member just told the
+ * client.
  */
 export const answerGates = {
   "/etcdserverpb.KV/Range": ({ serializable }: RangeRequest): Gate => (serializable ? "own-state" : "linearizable"),
@@ -49,7 +50,7 @@ export const answerGates = {
   "/etcdserverpb.Cluster/MemberList": ({ linearizable }: MemberListRequest): Gate =>
     linearizable ? "linearizable" : "own-state",
   "/etcdserverpb.Cluster/MemberPromote": "log",
-  // etcd brings the question through the log, too.
+  // etcd sends GET through the log too.
   "/etcdserverpb.Maintenance/Alarm": ({ action }: AlarmRequest): Gate =>
     action === AlarmAction.GET ? "linearizable" : "log",
   "/etcdserverpb.Maintenance/Status": "own-state",
@@ -63,7 +64,7 @@ export const answerGates = {
   "/etcdserverpb.Auth/AuthDisable": "log",
   "/etcdserverpb.Auth/AuthStatus": (_: unknown, { authStatusNeedsRoot }: Compatibility): Gate =>
     authStatusNeedsRoot ? "log" : "linearizable",
-  // The password is looked at here; what comes of it goes through the log.
+  // The password is verified against local state. The resulting login then goes through the log.
   "/etcdserverpb.Auth/Authenticate": "linearizable",
   "/etcdserverpb.Auth/UserAdd": "log",
   "/etcdserverpb.Auth/UserGet": "log",
@@ -90,7 +91,7 @@ export const answerGates = {
   "/grpc.health.v1.Health/Watch": "own-state",
 } as const satisfies Readonly<Record<string, Gate | ((request: never, compatibility: Compatibility) => Gate)>>;
 
-/** Lets an answer from this member's state through its gate; at once, without a promise, if it waits for nothing. */
+/** Waits until local state may be read at the given level. Returns undefined, not a promise, if there is no wait. */
 export function passGate(node: Pick<Node, "linearizable">, gate: Gate): Promise<void> | undefined {
   return gate === "linearizable" ? node.linearizable() : undefined;
 }

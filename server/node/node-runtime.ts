@@ -33,10 +33,10 @@ import { makeStateParts, type StateParts } from "./state-parts.ts";
 import { toldRemoval } from "./told-removal.ts";
 import { VersionMonitor } from "../replica/members/version-monitor.ts";
 
-/** Between the end of a removed member's work and that of its process, for the answers to those who asked it for something. */
+/** How long a removed member waits before it exits, so that the responses to its pending requests can be sent. */
 const LAST_ANSWERS_MS = 100;
 
-/** A running member: its parts, and what one part's events mean to the others. Every arrow between them is here. */
+/** A running member. It creates the components and routes the events between them, so all the wiring is here. */
 export class NodeRuntime {
   readonly #config: NodeConfig;
   readonly #world: NodeWorld;
@@ -130,7 +130,7 @@ export class NodeRuntime {
     });
   }
 
-  /** The member as the services see it. */
+  /** Creates the facade through which the API services use this member. */
   node(): Node {
     const { selfId, clusterId, replica } = this.#recovered;
     const { clock, logger } = this.#world;
@@ -267,7 +267,7 @@ export class NodeRuntime {
     return this.#world.openLog(start, { wal, tallies: this.#state.tallies.log, client: this.#logClient() });
   }
 
-  /** What the log asks and tells the state's side. */
+  /** The callbacks through which the Raft log reaches the state machine's side. */
   #logClient(): LogClient {
     const { replica, peers, removalMark } = this.#recovered;
     const { proposals, readGate } = this.#requests;
@@ -308,7 +308,8 @@ export class NodeRuntime {
         onFatal: this.#world.onFatal,
       }),
       onOtherData: (isOutvoted) => {
-        // Where nothing was written, nothing is lost: a cluster that was to be restored is not founded without data.
+        // Exit if outvoted or empty. An empty member loses nothing, and must not bootstrap a cluster meant to be
+        // restored.
         if (isOutvoted || replica.machine.mvcc.currentRevision === 1) this.#world.onFatal(new DivergedHistoryError());
       },
     };
@@ -325,7 +326,7 @@ export class NodeRuntime {
       logins: this.#requests.logins,
       propose: this.#propose,
       onClusterVersion: (isLower) => {
-        // An older release has to read what follows the snapshot.
+        // Snapshot at a downgrade, because the older release must be able to read the log after the last snapshot.
         if (isLower) this.#state.localSnapshotter.force();
         this.#versions.updateStorage().catch(this.#world.onFatal);
       },
@@ -353,7 +354,7 @@ export class NodeRuntime {
 
   #onLeader(leader: NodeId, isLeader: boolean): void {
     const previous = this.#leadership.leader;
-    // A new leader learns from its first commit what its predecessors have committed.
+    // A new leader learns what its predecessors committed only when its own first entry commits.
     if (isLeader && !this.#leadership.isLeader) this.#pauseDetector.doubt();
     this.#leadership.update(leader, isLeader, this.#world.clock.monotonicMs());
     if (leader === previous) return;
@@ -392,7 +393,7 @@ export class NodeRuntime {
     });
   }
 
-  /** Whoever waits for the log is told that it will not answer. */
+  /** Fails every request that is waiting for the log with the fault "stopped". */
   #endRequests(): void {
     this.#requests.proposals.fail("stopped");
     this.#requests.readGate.fail("stopped");

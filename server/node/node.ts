@@ -28,7 +28,7 @@ import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapsho
 import type { HeldReads, StoreReader } from "../replica/store/store-reader.ts";
 import type { WatchHandle, Watchers, WatchSink } from "../replica/store/watchers.ts";
 
-/** Where raft stands, at a glance. */
+/** A summary of this member's Raft state. */
 export interface RaftStatus {
   readonly leader: NodeId;
   readonly term: Term;
@@ -36,7 +36,7 @@ export interface RaftStatus {
   readonly appliedIndex: Index;
 }
 
-/** The parts that a node is made of; `start-node` puts them together. */
+/** The components behind a `Node`. `node-runtime` creates and connects them. */
 export interface NodeParts {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
@@ -62,14 +62,14 @@ export interface NodeParts {
   readonly propose: (command: Command, caller?: Caller, asker?: Asker) => Promise<Outcome>;
   readonly raiseNoSpace: () => void;
   readonly transferLeader: (target: NodeId) => Promise<void>;
-  /** Resolves when the cluster knows this member's name and client URLs: it takes part. */
+  /** Resolves once this member's name and client URLs have been published through Raft. */
   readonly published: Promise<void>;
   readonly checkCorruption: () => Promise<void>;
   readonly transferAway: () => Promise<boolean>;
   readonly stop: () => Promise<void>;
 }
 
-/** One member, as the services see it: the only way from an RPC to the replicated state. */
+/** A member as the API services see it. This facade is the only path from an RPC to the replicated state. */
 export class Node {
   readonly #parts: NodeParts;
 
@@ -97,7 +97,7 @@ export class Node {
     return this.#parts.logger;
   }
 
-  /** The replicated state as applied here. Another object after a snapshot was installed: do not keep it. */
+  /** The replicated state as applied on this member. Do not keep the object: installing a snapshot replaces it. */
   get machine(): StateMachine {
     return this.#parts.replica.machine;
   }
@@ -110,7 +110,7 @@ export class Node {
     return this.#parts.leases;
   }
 
-  /** Who has logged in with a simple token. */
+  /** The logins that use simple tokens. */
   get logins(): Logins {
     return this.#parts.logins;
   }
@@ -123,53 +123,53 @@ export class Node {
     return this.#parts.raftStatus();
   }
 
-  /** A learner serves hardly anything (etcd-surface §1). */
+  /** Whether this member is a learner. As in etcd, a learner rejects most RPCs, but serves serializable reads. */
   get isLearner(): boolean {
     return this.machine.membership.member(this.selfId)?.isLearner ?? false;
   }
 
   /**
-   * Brings a command through the log, on somebody's behalf; resolves with what applying it gave, which may be a fault. It
-   * is not begun once its asker has been cancelled.
+   * Proposes a command to Raft on behalf of `caller`. Resolves with the outcome of applying it, which may be a fault.
+   * If `asker` is canceled before Raft accepts the proposal, it is dropped.
    */
   propose(command: Command, caller?: Caller, asker?: Asker): Promise<Outcome> {
     return this.#parts.propose(command, caller, asker);
   }
 
-  /** Whether the quota has room for a write, as this member sees it. */
+  /** Whether a write fits in the storage quota, judged by this member's database size. */
   quotaAllows(request: InternalRaftRequest): boolean {
     return this.machine.quotaAllows(request);
   }
 
-  /** Raises this member's NOSPACE alarm, in the background. */
+  /** Raises this member's NOSPACE alarm in the background. */
   raiseNoSpace(): void {
     this.#parts.raiseNoSpace();
   }
 
-  /** Resolves when a read of this member's state is linearizable as of this call. */
+  /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
   linearizable(): Promise<void> {
     return this.#parts.readGate.pass();
   }
 
   /**
-   * Does a read with pauses if it is long; synchronous if it is short and memory holds what it needs. It is given up with whoever
-   * asked for it.
+   * Runs a read. A short read whose data is in memory returns synchronously, and a long one runs in time slices. The
+   * read is abandoned if `asker` is canceled.
    */
   read<T>(work: Fetching<T>, asker?: Asker): T | Promise<T> {
     return this.#parts.reader.run(work, asker);
   }
 
-  /** Claims memory for a large answer: undefined, or resolves when it is there. */
+  /** Reserves memory for a large response. Returns undefined if it is available now, or else a promise to wait for. */
   makeRoom(asker: Asker, bytes: number): Promise<void> | undefined {
     return this.#parts.reader.makeRoom(asker, bytes);
   }
 
-  /** Begins reads that belong together: what is there now stays until they are released. */
+  /** Starts a group of reads. The current revisions stay readable until the group is released. */
   holdReads(): HeldReads {
     return this.#parts.reader.hold();
   }
 
-  /** Makes an answer that an entry has left to be made. */
+  /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
   resolve<T>(deferred: Deferred<T>, asker?: Asker): T | Promise<T> {
     return this.#parts.reader.resolve(deferred, asker);
   }
@@ -178,12 +178,12 @@ export class Node {
     return this.#parts.watchers.add(target, startRevision, sink);
   }
 
-  /** What this member has done since its process started. */
+  /** This member's counters since the process started. */
   get tallies(): NodeTallies {
     return this.#parts.tallies;
   }
 
-  /** Reads that hold back the deletion of what they still need. */
+  /** The number of reads in progress that keep a compaction from deleting rows. */
   get openReads(): number {
     return this.#parts.openReads();
   }
@@ -192,7 +192,7 @@ export class Node {
     return { all: this.#parts.watchers.watcherCount, behind: this.#parts.watchers.behindCount };
   }
 
-  /** Resolves when the rows below a compacted revision are gone. */
+  /** Resolves once the compaction to `revision` has deleted its rows. */
   compactionFinished(revision: Revision): Promise<void> {
     return this.#parts.compactor.finished(revision);
   }
@@ -205,7 +205,7 @@ export class Node {
     return this.#parts.hashing.hash(asker);
   }
 
-  /** The whole state as a database file; the caller releases it. */
+  /** Takes a snapshot of the whole state for a client. The caller must release it. */
   takeSnapshot(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
     return this.#parts.snapshots.takeForClient(reader, isWanted);
   }
@@ -215,29 +215,29 @@ export class Node {
   }
 
   /**
-   * Hands leadership to a voter; resolves when it leads. Faults: not-leader, bad-leader-transferee, timeout-leader-transfer;
-   * leader-changed if somebody else leads now.
+   * Transfers leadership to a voter, and resolves once that voter leads. Faults: not-leader, bad-leader-transferee,
+   * timeout-leader-transfer, and leader-changed if a different member was elected.
    */
   transferLeader(target: NodeId): Promise<void> {
     return this.#parts.transferLeader(target);
   }
 
-  /** Resolves when the cluster knows this member's name and client URLs: it takes part. */
+  /** Resolves once this member's name and client URLs have been published through Raft. */
   get published(): Promise<void> {
     return this.#parts.published;
   }
 
-  /** Before serving: rejects if a peer has other data at the same revision. */
+  /** The initial corruption check, run before serving. Rejects if a peer has different data at the same revision. */
   checkCorruption(): Promise<void> {
     return this.#parts.checkCorruption();
   }
 
-  /** Before a shutdown: leadership moves on if it is here and there is somebody. */
+  /** Called before a shutdown: if this member leads and another voter is connected, transfers leadership to it. */
   async transferLeadershipAway(): Promise<void> {
     await this.#parts.transferAway();
   }
 
-  /** Everything is written and closed. */
+  /** Stops the member. Resolves once everything is flushed and closed. */
   stop(): Promise<void> {
     return this.#parts.stop();
   }

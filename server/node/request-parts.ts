@@ -9,10 +9,13 @@ import { ReadGate } from "../consensus/read-gate.ts";
 import type { Recovered } from "../volume/recovered.ts";
 import type { StateParts } from "./state-parts.ts";
 
-/** What a request may take before the time for elections is added (etcd's ReqTimeout). */
+/** The base timeout of a request. Two election timeouts are added to it (etcd's ReqTimeout). */
 const REQUEST_TIMEOUT_MS = 5000;
 
-/** The parts in which requests wait: for the log, for the right to read, for a login. They know nothing of peers. */
+/**
+ * The components in which requests wait: for a proposal to be applied, for a linearizable read, or for a login. They do
+ * not depend on peers.
+ */
 export interface RequestParts {
   readonly proposals: Proposals<Outcome>;
   readonly readGate: ReadGate;
@@ -28,11 +31,11 @@ export interface RequestPartsOptions {
   readonly recovered: Recovered;
   readonly state: StateParts;
   readonly leadership: Leadership;
-  /** It asks for what waits in these parts, so it is there a little later. */
+  /** A getter, because the log takes proposals from these components and is therefore created after them. */
   readonly log: () => Log;
 }
 
-/** Makes them for a member as it was recovered. */
+/** Creates the request components of a member from its recovered state. */
 export function makeRequestParts(options: RequestPartsOptions): RequestParts {
   const { config, world, recovered, state, leadership, log } = options;
   const { clock } = world;

@@ -19,19 +19,22 @@ import type { Replica } from "../volume/replica.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";
 import type { StoreReader } from "./store/store-reader.ts";
 
-/** Applying gives the event loop back after this long: heartbeats and answers must not wait for a long batch. */
+/** Applying yields to the event loop after this long, so that a long batch does not delay heartbeats and responses. */
 const SLICE_MS = 4;
-/** An entry of so many bytes takes milliseconds to be read: what is ready to leave, the others' commit index first, leaves before. */
+/**
+ * A larger entry takes milliseconds to decode. The queue yields first, so that pending output is sent, above all the
+ * commit index for the followers.
+ */
 const LARGE_ENTRY_BYTES = 64 * 1024;
-/** How many entries are applied between two looks at the clock. */
+/** How many entries are applied between two readings of the clock. */
 const CLOCK_EVERY = 16;
 
-/** An entry on its way through the state machine. */
+/** An entry that is being applied. */
 interface Work {
   readonly entry: Entry;
-  /** Undefined for an empty entry, which marks a new leader's term. */
+  /** Undefined for the empty entry that starts a new leader's term. */
   readonly request: InternalRaftRequest | undefined;
-  /** When it began. */
+  /** When applying began. */
   readonly nowMs: number;
 }
 
@@ -42,18 +45,23 @@ export interface ApplyQueueOptions {
   readonly proposals: Proposals<Outcome>;
   readonly reader: StoreReader;
   readonly flusher: StoreFlusher;
-  /** Tells raft what became of a configuration change, before anything later is applied. */
+  /** Reports the outcome of a configuration change to Raft. Called before any later entry is applied. */
   readonly onConfOutcome: (outcome: ConfOutcome, change: ConfChange | ConfChangeV2) => void;
-  /** What others have to know of an applied entry. */
+  /** Reports the effects of an applied entry to which other components must react. */
   readonly onFacts: (facts: readonly Fact[]) => void;
   readonly onBatchApplied: () => void;
-  /** An entry cannot be worked out. Resolves when it is to be passed over; rejects if this member must not go on. */
+  /**
+   * Called when an entry fails to apply. Resolves if the entry is to be skipped, and rejects if this member must exit.
+   */
   readonly onEntryFailed: (index: Index, cause: unknown) => Promise<void>;
   readonly onFailure: (error: unknown) => void;
   readonly tallies?: NodeTallies | undefined;
 }
 
-/** Applies committed entries in order, in slices of the event loop. A large one takes several, and what comes after it waits. */
+/**
+ * Applies committed entries to the state machine in log order, notifies watchers, and completes the waiting proposals.
+ * It works in time slices. A large entry takes several, and later entries wait for it.
+ */
 export class ApplyQueue {
   readonly #options: ApplyQueueOptions;
   readonly #tallies: NodeTallies;
@@ -72,7 +80,7 @@ export class ApplyQueue {
     if (!this.#isRunning && !this.#isPaused) this.#run();
   }
 
-  /** Resolves when everything that was pushed is applied; nothing more is until `resume`. */
+  /** Resolves once all pushed entries are applied. No further entry is applied until `resume`. */
   async pauseWhenIdle(): Promise<void> {
     while (this.#isRunning || this.#batches.length > 0) {
       await new Promise<void>((resolve) => {
@@ -95,7 +103,7 @@ export class ApplyQueue {
     });
   }
 
-  /** Runs without a single await as long as memory holds what is needed and the slice is not used up. */
+  /** Applies the queued batches. It does not await while the data is in memory and the time slice lasts. */
   async #drain(): Promise<void> {
     const { clock, flusher, applied, onBatchApplied } = this.#options;
     let sliceStartMs = clock.monotonicMs();
@@ -108,7 +116,7 @@ export class ApplyQueue {
           if (rest !== undefined) await rest;
           applied.advanceTo(entry.index);
         }
-        // After each entry: a few bytes of it may write all values again (`ignore_value`).
+        // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
         if (flusher.isOverfull) await flusher.flush();
         if (++sinceLook < CLOCK_EVERY) continue;
         sinceLook = 0;
@@ -124,7 +132,7 @@ export class ApplyQueue {
     this.#end();
   }
 
-  /** There is nothing to do, or nothing more will be done. */
+  /** Marks the queue idle, because it is drained or the member is stopping. */
   #end(): void {
     this.#batches.clear();
     this.#isRunning = false;
@@ -136,7 +144,7 @@ export class ApplyQueue {
       this.#applyConfChange(entry);
       return undefined;
     }
-    // A database that came from etcd may be a little ahead of where the log says it stands.
+    // A snapshot from etcd may already include a few entries beyond the index that its metadata gives.
     if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
     const nowMs = this.#options.clock.monotonicMs();
     try {
@@ -146,7 +154,7 @@ export class ApplyQueue {
     }
   }
 
-  /** Synchronous unless the entry is a large one, or needs values that memory does not hold. */
+  /** Applies one request. Synchronous unless the entry is large or needs values that are not in memory. */
   #applyRequest(work: Work): Promise<void> | undefined {
     const { entry, request, nowMs } = work;
     const applying = this.#options.replica.machine.apply(entry, request, { nowMs, isWaiting: this.#isWaiting(work) });
@@ -160,13 +168,13 @@ export class ApplyQueue {
     return this.#finish(work, step.value);
   }
 
-  /** The rest of an entry that takes longer: others get their turn as they do between two entries. */
+  /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
   async #goOn(work: Work, applying: Fetching<Outcome>, first: IteratorResult<Needs, Outcome>): Promise<void> {
     const { clock, reader } = this.#options;
     let sliceStartMs = clock.monotonicMs();
     let step = first;
     while (!step.done) {
-      // Answers are made afterwards, so nobody's room is asked for.
+      // Responses are built later, so applying never waits for the response memory budget.
       const records = typeof step.value === "object" ? await reader.fetch(step.value) : undefined;
       if (!records && clock.monotonicMs() - sliceStartMs >= SLICE_MS) {
         await nextTurn(clock);
@@ -181,7 +189,7 @@ export class ApplyQueue {
     await this.#finish(work, step.value);
   }
 
-  /** A bug keeps the entry from being worked out: what comes after it waits until it is known that all members pass it over. */
+  /** Handles an entry that a bug keeps from applying. Later entries wait until the members agree to skip it. */
   async #passOver(work: Work, error: unknown): Promise<void> {
     if (!(error instanceof EntryFailure)) throw error;
     await this.#options.onEntryFailed(work.entry.index, error.cause);
@@ -239,7 +247,7 @@ export class ApplyQueue {
   }
 }
 
-/** Undefined for an entry without data. Throws an EntryFailure for data that is no request. */
+/** Decodes an entry's request; undefined for an empty entry. Throws an EntryFailure if the data is malformed. */
 function requestOf({ data }: Entry): InternalRaftRequest | undefined {
   if (data === undefined || data.length === 0) return undefined;
   try {

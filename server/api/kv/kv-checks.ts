@@ -11,7 +11,10 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import { checkOverlaps } from "./txn-overlaps.ts";
 
-/** Refuses what etcd refuses before anything else happens (etcd api/v3rpc/key.go). */
+/**
+ * Validates a Range request. The checks in this file need no state, and run before a request is read or proposed. They
+ * reject the same requests as etcd's (api/v3rpc/key.go).
+ */
 export function checkRange(request: RangeRequest): void {
   if (request.key.length === 0) throw new DomainError("empty-key");
   if (SortOrder[request.sortOrder] === undefined || SortTarget[request.sortTarget] === undefined) {
@@ -29,10 +32,13 @@ export function checkDeleteRange(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw new DomainError("empty-key");
 }
 
-/** Nested txns share their parent's budget: what its longest list leaves is theirs. With pauses, for many operations. */
+/**
+ * Validates a Txn request, and yields between time slices if it has many operations. A nested txn may have `maxOps`
+ * operations minus the length of its parent's longest list.
+ */
 export function* checkTxn(request: TxnRequest, maxOps: number): Slices<void> {
   checkTxnShape(request, maxOps);
-  // Both branches may touch the same keys: only one of them runs.
+  // The branches are checked separately. They may write the same keys, because only one of them runs.
   yield* checkOverlaps(request.success);
   yield* checkOverlaps(request.failure);
 }
@@ -60,7 +66,7 @@ function checkOperation({ request }: RequestOp, maxOps: number): void {
       checkTxnShape(request.value, maxOps);
       return;
     case undefined:
-      // An operation that is none: etcd's text for it is this one.
+      // etcd returns this error for an operation that has no request.
       throw new DomainError("key-not-found");
   }
 }

@@ -5,19 +5,21 @@ import { nextTurn } from "../../ports/pause.ts";
 import { NodeTallies } from "../node-tallies.ts";
 import type { Replica } from "../../volume/replica.ts";
 
-/** Dirty rows wait at most this long (etcd's backend batch interval). */
+/** Buffered rows are flushed after at most this long (etcd's backend batch interval). */
 const FLUSH_AFTER_MS = 100;
-/** Or until there are this many bytes of them: LevelDB copies a batch on the event loop, about 2 ms for each MiB of small rows. */
+/** A flush starts early at this size. LevelDB copies a batch on the event loop, at about 2 ms per MiB of small rows. */
 const FLUSH_AT_BYTES = 512 * 1024;
-/** Or this many rows: handing one over takes more than a microsecond, also that of a deletion, which has hardly any bytes. */
+/** A flush also starts at this many rows. Each costs over a microsecond, even a deletion with hardly any bytes. */
 const FLUSH_AT_ROWS = 2000;
-/** Above this, applying waits for the store: what memory holds stays bounded. */
+/** Above this size, applying waits for a flush, which bounds the buffer's memory. */
 export const MAX_BUFFERED_BYTES = 128 * 1024 * 1024;
 
 /**
- * Brings applied rows into the store in the background, always a whole prefix of the log in one atomic batch
- * together with the index that it reaches. The WAL covers what is not there yet. Every batch is synced: LevelDB may
- * lose an earlier unsynced batch in a power cut and keep a later one, which would leave a gap below the index.
+ * Flushes the write buffer to the store in the background. Each flush is one atomic batch that holds a whole prefix of
+ * the log and the index that it reaches. After a crash, the WAL replays what was not flushed.
+ *
+ * Every batch is synced. In a power failure, LevelDB may lose an earlier unsynced batch and keep a later one, which
+ * would leave a gap below the stored index.
  */
 export class StoreFlusher {
   readonly #replica: Replica;
@@ -36,7 +38,7 @@ export class StoreFlusher {
     this.#tallies = tallies;
   }
 
-  /** To be called after applying: flushes soon. */
+  /** Schedules a flush. Call it after applying entries. */
   onApplied(): void {
     if (this.#isStopped) return;
     if (this.#isFull) {
@@ -49,12 +51,12 @@ export class StoreFlusher {
     });
   }
 
-  /** Every revision up to here is in the store, and no later one. */
+  /** The store holds exactly the revisions up to this one. */
   get flushedRevision(): Revision {
     return this.#flushedRevision;
   }
 
-  /** The member is going down, and its store is about to be closed. */
+  /** Whether the member is shutting down and its store is about to close. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -63,12 +65,16 @@ export class StoreFlusher {
     return this.#replica.machine.buffer.bytes >= MAX_BUFFERED_BYTES;
   }
 
-  /** Everything applied before this call is in the store when it resolves; says how far that is. */
+  /**
+   * Flushes everything that was applied before this call, and resolves with the position that the store has reached.
+   */
   flush(): Promise<AppliedPosition> {
     return this.flushAnd((position) => position);
   }
 
-  /** The same, and looks at the store before a later flush can begin: what is opened then shows that position and no more. */
+  /**
+   * Like `flush`, but calls `look` before another flush can start, so a scan opened there shows exactly that position.
+   */
   async flushAnd<T>(look: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;
     const writing = this.#write().then(look);
@@ -76,7 +82,7 @@ export class StoreFlusher {
     try {
       return await writing;
     } catch (error) {
-      // Whoever asked for it, a client's request perhaps: the store cannot go on.
+      // A failed flush is fatal, even if a client's request triggered it.
       this.#onFailure(error);
       throw error;
     } finally {
@@ -84,7 +90,7 @@ export class StoreFlusher {
     }
   }
 
-  /** Runs a task while no flush is under way and none can begin. */
+  /** Waits for the running flush, then runs a task during which no flush can start. */
   async whileStopped(task: () => Promise<void>): Promise<void> {
     while (this.#running) await this.#running;
     const running = task();
@@ -96,7 +102,7 @@ export class StoreFlusher {
     }
   }
 
-  /** Flushes a last time and starts no more. */
+  /** Flushes one last time and schedules no further flushes. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
