@@ -14,19 +14,22 @@ import { feedUserQueue } from "./user/user-queue.ts";
 import { BY_CLUSTER } from "./informers.ts";
 
 /**
- * Failures of one object in a row that are no cause for alarm. The first conflicts are no news at all: somebody else has
- * written meanwhile, and the next look sees what.
+ * How many consecutive failures of one object are logged below the warn level. Conflicts among them are logged only at
+ * the debug level: another client wrote first, and the next reconcile sees its change.
  */
 const QUIET_FAILURES = 2;
 
-/** How controllers are run. */
+/** The settings that all controllers share. */
 export interface ControllerSettings {
   readonly concurrency: number;
   readonly metrics: OperatorMetrics;
   readonly random: () => number;
 }
 
-/** The controllers with their queues: whatever changes anywhere ends up as the key of an object to be looked at. */
+/**
+ * Runs the operator's controllers, each with its own work queue. Whenever a watched object changes, the key of every
+ * resource that it affects is queued for a reconcile.
+ */
 export class Controllers {
   readonly #world: ControllerWorld;
   readonly #queues: readonly WorkQueue[];
@@ -67,19 +70,19 @@ export class Controllers {
     this.#queues = [...Object.values(queues), users];
   }
 
-  /** Fills the caches, then begins to act. */
+  /** Starts the informers, waits until their caches have synced, and then starts reconciling. */
   async start(): Promise<void> {
     this.#world.informers.start();
     await this.#world.informers.synced();
     for (const queue of this.#queues) queue.start();
   }
 
-  /** Why they cannot be counted on yet. */
+  /** Why the controllers are not ready, or undefined if they are. */
   problem(): string | undefined {
     return this.#world.informers.hasSynced ? undefined : "the caches are not filled yet";
   }
 
-  /** Begins nothing new; ends when what is under way is done, at the latest soon after `graceMs`. */
+  /** Starts no new reconciles. Resolves when the running ones have finished, at the latest soon after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     await Promise.all(this.#queues.map((queue) => queue.stop(graceMs)));
     this.#world.informers.stop();

@@ -30,12 +30,12 @@ import { FIELD_MANAGER, LABELS } from "../types/names.ts";
 import { BACKUP_INDEXES, JOB_INDEXES, RESTORE_INDEXES, SCHEDULE_INDEXES } from "./backup/backup-indexes.ts";
 import { USER_INDEXES } from "./user/user-indexes.ts";
 
-/** The index of everything that belongs to a cluster, by `namespace/name` of the cluster. */
+/** The index of the objects that belong to a cluster, keyed by the cluster's `namespace/name`. */
 export const BY_CLUSTER = "cluster";
 
 export interface InformerSettings {
   readonly client: KubeClient;
-  /** Undefined: all. */
+  /** The namespaces to watch. Undefined means all. */
   readonly namespaces: readonly string[] | undefined;
   readonly resyncPeriodMs: number;
   readonly clock: Clock;
@@ -45,7 +45,10 @@ export interface InformerSettings {
 
 type Indexes<T> = Readonly<Record<string, IndexFunction<T>>>;
 
-/** Caches of all kinds that the controllers read; of Kubernetes' own kinds only what carries the operator's label. */
+/**
+ * The informers (caches that a watch keeps current) for every kind that the controllers read. For built-in Kubernetes
+ * kinds, they hold only the objects that carry one of the operator's labels.
+ */
 export class Informers {
   readonly clusters;
   readonly backups;
@@ -62,9 +65,9 @@ export class Informers {
   readonly disruptionBudgets;
   readonly networkPolicies;
   readonly secrets;
-  /** Secrets with authorities that users have brought: the cluster that each is for is in its label. */
+  /** Secrets with user-provided CAs. A label on each names its cluster. */
   readonly authorities;
-  /** The same for certificates that are ready to use. */
+  /** Secrets with user-provided certificates, labeled in the same way. */
   readonly broughtCertificates;
   readonly jobs;
   readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "synced" | "hasSynced">[];
@@ -128,7 +131,7 @@ export class Informers {
     return this.#all.every(({ hasSynced }) => hasSynced);
   }
 
-  /** Resolves when every cache has been filled: before that what is missing may well exist. */
+  /** Resolves when every cache has synced. Until then, an object that is missing from a cache may still exist. */
   async synced(): Promise<void> {
     await Promise.all(this.#all.map((each) => each.synced()));
   }

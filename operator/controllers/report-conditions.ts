@@ -8,7 +8,7 @@ interface WithConditions extends KubeObject {
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** Emits one event if a status update has changed conditions. Returns the written object. */
+/** Emits one Kubernetes event if a status write changed any conditions. Returns the written object. */
 export function reportConditions<T extends WithConditions>(
   { events }: Pick<ControllerWorld, "events">,
   before: T,

@@ -1,48 +1,52 @@
 import type { Clock, Timer } from "./clock.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** Wait after a key's first failure, doubled with each further one. */
+/** The backoff after a key's first failure. It doubles with each further failure. */
 const BACKOFF_MIN_MS = 100;
 const BACKOFF_MAX_MS = 60_000;
-/** Retries of all keys together: a broken world is not made worse by hurry. */
+/** The rate limit for the retries of all keys together, so that retries do not make an outage worse. */
 const RETRIES = { burst: 100, perSecond: 10 } as const;
-/** Far more keys than objects that one operator can have; a key above is refused, and comes again with the resync. */
+/**
+ * Far more keys than one operator has objects. A key beyond the limit is dropped, and the next resync adds it again.
+ */
 const KEYS_MAX = 100_000;
 
-/** How handling a key ended, if it did not throw: `requeueAfterMs` asks to be called again. */
+/** The result of handling a key without an error. `requeueAfterMs` asks to handle it again after that delay. */
 export interface WorkResult {
   readonly requeueAfterMs?: number;
 }
 
-/** What is told of a queue's life, for metrics. */
+/** Receives a queue's activity, for metrics. */
 export interface QueueObserver {
   added(): void;
-  /** Every change of how many keys wait, not counting those that wait for their time. */
+  /** Called with the number of waiting keys whenever it changes. Delayed keys do not count. */
   depth(keys: number): void;
   started(waitedMs: number): void;
   finished(workedMs: number, result: "success" | "requeued" | "error"): void;
   retried(): void;
 }
 
-/** What a work queue works with. */
+/** The handler, limits and dependencies of a work queue. */
 export interface WorkQueueOptions {
-  /** Handles one key. It throws to be called again after a growing wait. */
+  /** Handles one key. If it throws, the key is retried with exponential backoff. */
   readonly work: (key: string, signal: AbortSignal) => Promise<WorkResult | undefined>;
-  /** Keys handled at the same time; never one key twice. */
+  /** How many keys are handled concurrently. One key is never handled by two workers at once. */
   readonly concurrency: number;
   readonly clock: Clock;
   readonly random: () => number;
-  /** Hears of each failure, with how many there were in a row and the wait that follows. */
+  /** Called for each failure, with the number of consecutive failures and the delay before the retry. */
   readonly onError: (key: string, error: unknown, failures: number, retryMs: number) => void;
-  /** A wait that an error itself asks for; the queue waits at least so long. */
+  /** Returns the retry delay that an error itself asks for. The queue waits at least that long. */
   readonly retryAfterOf?: (error: unknown) => number | undefined;
   readonly observer?: QueueObserver;
 }
 
 /**
- * Keys that want handling. A key waits at most once, however often it is added; it is handled by one worker at a time, and
- * again if it was added meanwhile; it comes again after a growing wait if handling it failed. Nothing happens before
- * `start`.
+ * A queue of keys to reconcile.
+ * - A key is queued at most once, however often it is added.
+ * - One worker at a time handles a key. If the key is added meanwhile, it is handled again afterwards.
+ * - If handling fails, the key is retried with exponential backoff.
+ * - No key is handled before `start`.
  */
 export class WorkQueue {
   readonly #options: WorkQueueOptions;
@@ -60,7 +64,7 @@ export class WorkQueue {
     this.#retries = new TokenBucket(RETRIES, options.clock.monotonicMs());
   }
 
-  /** Handle this key soon. */
+  /** Queues the key. */
   add(key: string): void {
     if (this.#state === "stopped") return;
     const running = this.#running.get(key);
@@ -73,7 +77,7 @@ export class WorkQueue {
     }
   }
 
-  /** Handle this key after that time. Of several such wishes for a key the earliest counts: no wish comes too late. */
+  /** Queues the key after a delay. If the key has several delays, the earliest wins, so none is served late. */
   addAfter(key: string, delayMs: number): void {
     if (this.#state === "stopped") return;
     const dueMs = this.#options.clock.monotonicMs() + delayMs;
@@ -88,7 +92,7 @@ export class WorkQueue {
     this.#delayed.set(key, { dueMs, timer });
   }
 
-  /** From now on keys are handled. */
+  /** Starts handling keys. */
   start(): void {
     if (this.#state !== "created") return;
     this.#state = "started";
@@ -96,8 +100,8 @@ export class WorkQueue {
   }
 
   /**
-   * No further key is begun; ends when those that are being handled are done. After `graceMs` they are told by their signal
-   * to give up; with 0 at once.
+   * Stops taking keys, and resolves when the running handlers have finished. Their signal is aborted after `graceMs`,
+   * or at once if that is 0.
    */
   async stop(graceMs: number): Promise<void> {
     this.#state = "stopped";

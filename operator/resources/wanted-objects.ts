@@ -21,68 +21,71 @@ import { podDisruptionBudget } from "./pod-disruption-budget.ts";
 import { serviceAccount } from "./service-account.ts";
 import { type StatefulSetState, statefulSet } from "./stateful-set.ts";
 
-/** What the objects of a cluster depend on beside its spec. */
+/** The state, other than the spec, that a cluster's desired objects depend on. */
 export interface ClusterState {
-  /** Undefined: the plan has yet to make the StatefulSet, or what it needs is not there. */
+  /** Undefined if the plan has yet to create the StatefulSet, or something that it needs is missing. */
   readonly statefulSet: StatefulSetState | undefined;
-  /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
   readonly isRestricted: boolean;
-  /** Whether the policy that there is lets everybody read metrics. */
+  /** Whether the existing NetworkPolicy lets any client read the metrics. */
   readonly areMetricsOpen: boolean;
-  /** Undefined: nobody wants or uses TLS. */
+  /** Undefined if TLS is neither requested nor in use. */
   readonly tls: TlsState | undefined;
-  /** Names of the members' Secrets that are there, and that no member needs any more. */
+  /** The names of existing member Secrets that are not needed any more. */
   readonly spareSecrets: readonly string[];
   readonly connection: ConnectionState;
-  /** The claims that there are: the StatefulSet makes them, the operator lets them grow. */
+  /** The existing claims. The StatefulSet creates them, and the operator expands them. */
   readonly claims: readonly NamedClaim[];
-  /** Whether the client Service may select pods by their life: those of earlier releases lack the label. */
+  /** Whether the client Service may select pods by their incarnation label. Pods of older releases lack it. */
   readonly selectsLife: boolean;
-  /** Whether it may leave out the members that are about to be removed. */
+  /** Whether the client Service may exclude the members that are about to be removed. */
   readonly selectsServing: boolean;
-  /** How many pods have to stay ready when some are evicted. */
+  /** How many pods must stay ready during evictions. */
   readonly minAvailable: number;
   readonly names: { readonly account: string; readonly budget: string };
 }
 
-/** How far TLS between clients and members is. */
+/** The state of TLS between clients and members. */
 export interface TlsState {
-  /** Whether all members take clients with it, so that applications may be told how. */
+  /** Whether all members accept TLS clients, so that the connection Secret can be published to applications. */
   readonly isServed: boolean;
-  /** Whether there is an authority, without which no other certificate can be made. */
+  /** Whether the CA exists. No other certificate can be issued without it. */
   readonly hasAuthority: boolean;
-  /** Where clients outside of Kubernetes reach the members: their certificate names it. */
+  /** The hosts at which clients outside Kubernetes reach the members. The members' certificates name them. */
   readonly outsideHosts: readonly string[];
   readonly members: MemberSecrets;
-  /** The ordinals whose pods read a Secret of their own already. */
+  /** The ordinals whose pods already mount their own Secret. */
   readonly mounted: readonly number[];
 }
 
-/** A claim that there is. */
+/** An existing claim. */
 export interface NamedClaim extends ClaimSize {
   readonly metadata: { readonly name: string };
 }
 
-/** An object as it should be. */
+/** The desired state of one object. */
 export type WantedPart =
-  /** Without a certificate there should be none. */
+  /** If `certificate` is undefined, the Secret should not exist. */
   | { readonly kind: "Secret"; readonly name: string; readonly certificate: WantedCertificate | undefined }
   | { readonly kind: "ServiceAccount"; readonly name: string; readonly object: ServiceAccount }
   | { readonly kind: "Service"; readonly name: string; readonly object: Service }
   | { readonly kind: "ConfigMap"; readonly name: string; readonly object: ConfigMap }
-  /** Without an object there should be none. */
+  /** If `object` is undefined, the NetworkPolicy should not exist. */
   | { readonly kind: "NetworkPolicy"; readonly name: string; readonly object: NetworkPolicy | undefined }
-  /** The same. */
+  /** If `object` is undefined, the PodDisruptionBudget should not exist. */
   | { readonly kind: "PodDisruptionBudget"; readonly name: string; readonly object: PodDisruptionBudget | undefined }
   | { readonly kind: "StatefulSet"; readonly name: string; readonly object: StatefulSet }
-  /** Without a patch it is up to date. */
+  /** If `patch` is undefined, the claim's annotations are up to date. */
   | { readonly kind: "ClaimRecord"; readonly name: string; readonly patch: RecordPatch | undefined }
-  /** The same. */
+  /** If `patch` is undefined, the pod is up to date. */
   | { readonly kind: "Pod"; readonly name: string; readonly patch: object | undefined }
-  /** Without growth it is large enough. */
+  /** If `growth` is undefined, the claim is large enough. */
   | { readonly kind: "PersistentVolumeClaim"; readonly name: string; readonly growth: ClaimGrowth | undefined };
 
-/** An operator that runs outside of Kubernetes cannot say from where it comes, and leaves the policies as they are. */
+/**
+ * The desired NetworkPolicy. An operator that runs outside Kubernetes cannot name the source of its own traffic, so it
+ * leaves the policy unchanged.
+ */
 function policyPart(
   cluster: EtcdCluster,
   { podNamespace }: Platform,
@@ -94,8 +97,9 @@ function policyPart(
 }
 
 /**
- * Before the members: their pods wait for the Secret. Those that nobody uses any more stay: applications may have them mounted.
- * Those that no pod reads yet come last, for a quota may not have room for all.
+ * The desired certificate Secrets. They come before the StatefulSet, because its pods wait for them. Secrets that have
+ * fallen out of use are kept, because applications may have them mounted. Secrets that no pod mounts yet come last,
+ * because a quota may not allow all of them.
  */
 function certificateParts(
   cluster: EtcdCluster,
@@ -111,7 +115,7 @@ function certificateParts(
     .map((certificate) => ({ kind: "Secret", name: certificate.secret, certificate }));
 }
 
-/** All that a cluster should have beside its pods, in the order in which it is made. */
+/** Builds every object that a cluster should have, other than its pods, in the order of creation. */
 export function wantedObjects(cluster: EtcdCluster, platform: Platform, state: ClusterState): readonly WantedPart[] {
   const account = serviceAccount(cluster, state.names.account);
   const services = [headlessService(cluster), clientService(cluster, state.selectsLife, state.selectsServing)];

@@ -6,7 +6,10 @@ import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { LABELS } from "../../types/names.ts";
 
-/** The index of what names a cluster in its spec, by `namespace/name` of the cluster. */
+/**
+ * The informer index of the resources whose spec names a cluster, keyed by the cluster's `namespace/name`. The indexes
+ * in this file let controllers find the backups, schedules, restores and Jobs that relate to an object.
+ */
 export const BY_CLUSTER_REF = "clusterRef";
 /** The index of what belongs to a backup, or restores it, by `namespace/name` of the backup. */
 export const BY_BACKUP = "backup";

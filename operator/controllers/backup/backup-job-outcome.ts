@@ -35,8 +35,9 @@ const RESOURCE_REFUSAL =
   /quota: .*\b(cpu|memory|ephemeral-storage)\b|(usage|limit to request ratio) per (Container|Pod)/;
 
 /**
- * How a Job stands, with the sentence of the last pod that failed. A failure that nobody but a person can mend is final at
- * once, whatever further tries the Job has left. `refusal`: why it can make no pod.
+ * Derives the outcome of a backup or restore Job from the Job and its pods, with the message of the last pod that
+ * failed. A failure that only a person can fix is final at once, even if the Job has retries left. `refusal` is the
+ * reason why the Job cannot create a pod.
  */
 export function jobOutcome(
   job: StoredJob | undefined,

@@ -10,7 +10,7 @@ import { certificateSecret } from "../tls/certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { createJob } from "../create-job.ts";
 
-/** Makes a Job of a backup; one that was made before a crash is taken as it is. */
+/** Creates a Job that works on an EtcdBackup's snapshot. If it was created before a crash, the existing Job is used. */
 export async function createBackupJob(world: ControllerWorld, backup: EtcdBackup, task: BackupTask): Promise<void> {
   const { informers, platform } = world;
   const { namespace } = backup.metadata;

@@ -22,7 +22,7 @@ const VOLUME_BEGIN_LIMIT_MS = 600_000;
 type Caches = Pick<ControllerWorld, "informers">;
 type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
-/** Everything that a decision about a backup rests on, from the caches. */
+/** Builds the observation that `backupStep` decides on, from the informer caches. */
 export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
   const { clusterRef, member, fromVolume } = backup.spec;
   const { name } = clusterRef;

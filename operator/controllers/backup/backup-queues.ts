@@ -4,7 +4,7 @@ import { outcomeOf } from "../../plan/backup/ended-backup.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 
-/** The queues that changes of backups end up in. */
+/** The work queues that changes to backups, schedules, stores and restores feed. */
 export interface BackupQueues {
   readonly clusters: WorkQueue;
   readonly backups: WorkQueue;
@@ -12,7 +12,7 @@ export interface BackupQueues {
   readonly restores: WorkQueue;
 }
 
-/** Tells each queue of the objects that a change of another one may matter to. */
+/** Connects the informers to the backup-related work queues, so that a change queues every resource that it affects. */
 export function feedBackupQueues(informers: Informers, { clusters, backups, schedules, restores }: BackupQueues): void {
   const restoresOf = (index: string, key: string): void => {
     for (const restore of informers.restores.byIndex(index, key)) restores.add(keyOf(restore));

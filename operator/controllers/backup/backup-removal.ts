@@ -12,7 +12,7 @@ import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeDeletion } from "./backup-observation.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 
-/** Takes the deletion of a backup one step further. */
+/** Reconciles an EtcdBackup that is being deleted: observes it, and executes the step that `deletionStep` chooses. */
 export async function removeBackup(world: ControllerWorld, backup: EtcdBackup): Promise<WorkResult | undefined> {
   const step = deletionStep(await observeDeletion(world, backup));
   return execute(world, backup, step);

@@ -29,7 +29,10 @@ import { reportConditions } from "../report-conditions.ts";
 /** What a backup waits for usually changes with an event; this is for what does not. */
 const LOOK_AGAIN_MS = 30_000;
 
-/** Takes each backup once: from a healthy follower, in a Job, and writes down what came of it. */
+/**
+ * Reconciles EtcdBackups. For each one, a Job takes a single snapshot, preferably from a healthy follower, and the
+ * controller records the result in the status.
+ */
 export class EtcdBackupController {
   readonly #world: ControllerWorld;
 

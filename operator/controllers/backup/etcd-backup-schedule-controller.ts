@@ -19,7 +19,10 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { reportConditions } from "../report-conditions.ts";
 import { observeSchedule } from "./schedule-observation.ts";
 
-/** Begins the backups of each schedule when they are due, one at a time, and deletes those beyond its retention. */
+/**
+ * Reconciles EtcdBackupSchedules: creates an EtcdBackup when one is due, one at a time, and deletes the backups that
+ * exceed the retention policy.
+ */
 export class EtcdBackupScheduleController {
   readonly #world: ControllerWorld;
 

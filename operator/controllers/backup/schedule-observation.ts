@@ -9,7 +9,7 @@ import { BY_BACKUP, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 
-/** Looks at a schedule, the times that have come and the backups that it has made, from the caches. */
+/** Observes an EtcdBackupSchedule from the informer caches: its due times and the backups that it has created. */
 export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSchedule): ObservedSchedule {
   const { informers, clock } = world;
   const nowMs = clock.unixMs();

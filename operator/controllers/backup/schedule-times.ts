@@ -11,8 +11,8 @@ export interface ScheduleSpec {
 }
 
 /**
- * The times after `fromMs` that have come, oldest first, and the next one. In the hour that a clock skips in spring a time
- * comes as soon as that hour is over; in the one that comes twice in autumn a fixed time comes once.
+ * Evaluates a cron schedule: returns the due times after `fromMs`, oldest first, and the next time. A time in the hour
+ * that daylight saving time skips is due as soon as that hour is over. A fixed time in the repeated hour is due once.
  */
 export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number): ScheduleTimes {
   const { schedule, timeZone } = spec;

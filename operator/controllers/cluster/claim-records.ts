@@ -14,7 +14,11 @@ import type { ControllerWorld } from "../controller-world.ts";
 type Caches = Pick<ControllerWorld, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;
 
-/** The record that each of the cluster's claims should have. A cluster records nothing until it has data. */
+/**
+ * Computes the annotations that each of the cluster's claims should carry: the TLS mode, the release, the CA and the
+ * completed restores, which a later EtcdCluster reads when it adopts the claims. A cluster records nothing until it has
+ * data.
+ */
 export function recordParts(
   world: Caches,
   cluster: EtcdCluster,

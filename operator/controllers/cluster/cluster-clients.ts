@@ -6,7 +6,7 @@ import { clientServiceName } from "../../types/names.ts";
 import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 
-/** Clients of a cluster's members: with the operator's certificate, if there is one, for those that take TLS. */
+/** Returns etcd clients for a cluster's members. Over TLS they present the operator's certificate, if it has one. */
 export function clusterClients(
   { members, informers }: Pick<ControllerWorld, "members" | "informers">,
   cluster: EtcdCluster,

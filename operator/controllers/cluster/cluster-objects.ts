@@ -22,7 +22,7 @@ export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
 export type StoredClaim = NonNullable<(typeof claimKind)["objects"]>;
 export type StoredStatefulSet = NonNullable<(typeof statefulSetKind)["objects"]>;
 
-/** A cluster's objects as last seen, ordered by ordinal. */
+/** A cluster's StatefulSet, pods and claims as the caches hold them. Pods and claims are sorted by ordinal. */
 export interface ClusterObjects {
   readonly statefulSet: StoredStatefulSet | undefined;
   readonly pods: readonly { readonly ordinal: number; readonly pod: StoredPod }[];
@@ -32,7 +32,7 @@ export interface ClusterObjects {
 /** A pod as the plan sees it, but for what its process says. */
 export type PodObject = Omit<Pod, "process">;
 
-/** Reads a cluster's objects from the caches. */
+/** Reads a cluster's StatefulSet, member pods and claims from the informer caches. */
 export function clusterObjects({ statefulSets, pods, claims }: Informers, cluster: EtcdCluster): ClusterObjects {
   const { name, namespace } = cluster.metadata;
   const key = keyOf(cluster);

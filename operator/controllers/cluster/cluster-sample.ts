@@ -1,7 +1,7 @@
 import type { ClusterSample } from "../../observability/cluster-metrics.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 
-/** What is exported about a cluster, from its status and the time of the look that it rests on. */
+/** Converts a cluster's status into the values of its Prometheus metrics. `lookedAtMs` is when it was observed. */
 export function clusterSample({ spec, status }: EtcdCluster, lookedAtMs: number): ClusterSample {
   const { readyReplicas = 0, voters, learners, lastBackup, tls, conditions = [], members = [] } = status ?? {};
   return {

@@ -24,19 +24,23 @@ import { usesTls } from "../tls/observe-tls.ts";
 import { ownObject } from "../own-object.ts";
 import { selectsServing, servingParts } from "./serving-labels.ts";
 
-/** What decides about the objects beside the spec. */
+/** The observed state, other than the spec, that the desired objects depend on. */
 export interface DesiredInputs {
   readonly change: TemplateChange | undefined;
   readonly minAvailable: number | undefined;
-  /** Whether the members are behind a NetworkPolicy if the spec says nothing of it. */
+  /** Whether the members get a NetworkPolicy by default, when the spec does not say. */
   readonly isRestricted: boolean;
-  /** Where clients outside of Kubernetes reach the members. */
+  /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside: readonly OutsideAddress[];
-  /** How clients reach all members. */
+  /** The TLS mode with which clients can reach every member. */
   readonly tlsMode: TlsMode;
 }
 
-/** All objects that a cluster should have now. The StatefulSet keeps what the plan decides and what cannot change. */
+/**
+ * Computes every object that a cluster should have now. It gathers the inputs of `wantedObjects` from the caches, and
+ * adds the pods' serving labels and the claims' annotations. The StatefulSet keeps its current replica count, which the
+ * plan decides, and its immutable fields.
+ */
 export function desiredObjects(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -54,7 +58,7 @@ export function desiredObjects(
   const parts = wantedObjects(cluster, world.platform, {
     statefulSet: statefulSet && change && stateOf(statefulSet, change),
     claims: claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : [])),
-    // While nobody says who votes, the budget stays as it is.
+    // While the voters are unknown, the disruption budget stays unchanged.
     minAvailable: minAvailable ?? Number(budget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
     names,
     selectsLife: pods.every(
@@ -92,7 +96,7 @@ function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): b
     informers.networkPolicies.get(keyText({ name: memberObjectName(name), namespace })),
   );
   if (policy?.metadata.annotations?.[ANNOTATIONS.metricsClosed] !== undefined) return false;
-  // The client library's types have `_from` for it.
+  // The client library's types call this field `_from`, so the check below uses `in`.
   const rules = policy?.spec?.ingress ?? [];
   return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
 }

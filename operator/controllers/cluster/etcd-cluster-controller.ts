@@ -28,19 +28,22 @@ import { SilenceMemory } from "./silence-memory.ts";
 import { StepError } from "./steps/step-error.ts";
 import { StepMemory } from "./step-memory.ts";
 
-/** After a step the world is looked at again at once; what it changed outside of Kubernetes causes no event. */
+/** The delay before the reconcile that follows a step. A step's changes outside Kubernetes cause no watch event. */
 const AFTER_STEP_MS = 50;
-/** After a step that was asked for and is not possible yet. */
+/** The delay after a step that was attempted and is not possible yet. */
 const NOT_YET_MS = 1000;
-/** Members can fall ill without Kubernetes hearing of it. */
+/** The longest interval between reconciles. A member can become unhealthy without any change in Kubernetes. */
 const LOOK_AGAIN_MS = 10_000;
 
 const NUMBERS_EVERY_MS = 60_000;
 
-/** Observe, decide, write down, do: one step of one cluster at a time. */
+/**
+ * Reconciles EtcdClusters. Each reconcile observes one cluster, plans one step, records the decision in the status, and
+ * then executes the step.
+ */
 export class EtcdClusterController {
   readonly #world: ControllerWorld;
-  /** By UID: when the numbers of a cluster's members were last written down. */
+  /** When each cluster's database sizes and Raft indexes were last refreshed in its status, by cluster UID. */
   readonly #numbersMs = new Map<string, number>();
   readonly #steps = new StepMemory();
   readonly #refusals = new RefusalMemory();
@@ -51,7 +54,7 @@ export class EtcdClusterController {
     this.#world = world;
   }
 
-  /** Takes the cluster with that key (`namespace/name`) one step further. */
+  /** Advances the cluster with this key (`namespace/name`) by at most one step. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const { informers, clusterMetrics } = this.#world;
     const known = informers.clusters.get(key);
@@ -79,7 +82,10 @@ export class EtcdClusterController {
     return undefined;
   }
 
-  /** The status says what is about to happen before it happens; a conflict means that the decision is out of date. */
+  /**
+   * Writes the status, then emits events and updates metrics. The status records the decision before its step is
+   * executed. A conflict means that the decision is stale, and the error ends this reconcile.
+   */
   async #writeDown(cluster: EtcdCluster, { observation }: Observed, decision: Decision): Promise<EtcdCluster> {
     const { client, informers, clusterMetrics } = this.#world;
     const status = clusterStatus(observation, decision, cluster, {
@@ -88,7 +94,7 @@ export class EtcdClusterController {
     });
     const written = await patchStatus(client, clusterKind, cluster, status, informers.clusters).catch(
       (error: unknown) => {
-        // Without a status nothing is begun, and only an event can say so.
+        // No step runs without the status write. If that write is refused, only an event can report it.
         const refusal = refusalOf(error, decision.step);
         if (refusal) this.#emit(cluster, { ...refusal, action: "WriteStatus", note: refusal.message });
         throw error;
@@ -111,7 +117,7 @@ export class EtcdClusterController {
     });
   }
 
-  /** Sizes and raft indexes move all the time: once a minute is enough to have them written down. */
+  /** Whether to refresh sizes and Raft indexes in the status. They change constantly, so once a minute is enough. */
   #isNumbersTime({ metadata: { uid } }: EtcdCluster): boolean {
     const nowMs = this.#world.clock.monotonicMs();
     const lastMs = this.#numbersMs.get(uid) ?? -Infinity;
@@ -148,7 +154,10 @@ export class EtcdClusterController {
     }
   }
 
-  /** The next look tells it in the status, and goes on with what does not depend on it. */
+  /**
+   * Remembers a refused step and reports it if it is new. The next reconcile shows the refusal in the status, and
+   * continues with the steps that do not depend on it.
+   */
   #tellRefused(cluster: EtcdCluster, decision: Decision, words: RefusalWords): void {
     const isNews = this.#refusals.note(cluster, decision.step, words, this.#world.clock.unixMs());
     if (!isNews) return;
@@ -169,7 +178,7 @@ export class EtcdClusterController {
   }
 }
 
-/** Nothing is left to do for it: whoever else holds it lets it go in his own time. */
+/** Whether the operator has finished with a deleted cluster. Any remaining finalizers belong to other controllers. */
 function isReleased({ metadata: { deletionTimestamp, finalizers = [] } }: EtcdCluster): boolean {
   return deletionTimestamp !== undefined && !finalizers.includes(FINALIZERS.cluster);
 }

@@ -7,9 +7,10 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { hasObject } from "./object-names.ts";
 
 /**
- * Whether a cluster's members are behind a NetworkPolicy if its spec says nothing of it. Those of new clusters are, and whoever has
- * had a policy keeps it; an upgrade of the operator cuts off no client of an older cluster. The policy itself counts: the status
- * may have been through an older release, which knows nothing of it.
+ * Whether a cluster's members get a NetworkPolicy by default, when the spec does not say. New clusters do, and a
+ * cluster that has had a policy keeps it. Other clusters do not, so that an operator upgrade cuts off none of their
+ * clients. An existing policy counts as well as `status.restricted`, because an older release may have dropped that
+ * field.
  */
 export function isRestricted(
   { informers }: ControllerWorld,

@@ -7,13 +7,16 @@ import type { StoredStatefulSet } from "./cluster-objects.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
 
-/** What a cluster's ServiceAccount and PodDisruptionBudget are called. */
+/** The names of a cluster's ServiceAccount and PodDisruptionBudget. */
 export interface ObjectNames {
   readonly account: string;
   readonly budget: string;
 }
 
-/** Clusters of earlier releases have both under their own name, and keep them: another account would restart the pods. */
+/**
+ * Chooses the names of a cluster's ServiceAccount and PodDisruptionBudget. If they already exist under the cluster's
+ * own name, as older releases create them, that name is kept: changing the account would restart the pods.
+ */
 export function objectNames(
   { informers }: ControllerWorld,
   cluster: EtcdCluster,

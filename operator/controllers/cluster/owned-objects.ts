@@ -27,7 +27,7 @@ import { ownSecret } from "../tls/certificate-secret.ts";
 import { findOwn } from "../find-own.ts";
 import { ownObject } from "../own-object.ts";
 
-/** Compares a cluster's objects in the caches with what they should be. */
+/** Compares one of a cluster's objects, as the cache holds it, with its desired state. */
 export function observeOwnedObject(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -43,7 +43,10 @@ export function observeOwnedObject(
   };
 }
 
-/** A new cluster waits for those of its Jobs and applications, too; one that has data is worse off without its pods. */
+/**
+ * How many pods may be created while this certificate is missing. A new cluster also waits for the certificates of its
+ * Jobs and applications. A cluster that has data does not, because running its pods matters more.
+ */
 function podsWithoutCertificate(
   cluster: EtcdCluster,
   { purpose, ordinal }: WantedCertificate,
@@ -64,18 +67,21 @@ function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart)
   const live = ownObject(cluster, informer.get(keyText(placeOf(cluster, part))));
   if (!part.object) return unwantedState(live);
   if (!live) return "Missing";
-  // It has to go before there can be another one.
+  // A terminating object needs no step: it must disappear before it can be re-created.
   if (live.metadata.deletionTimestamp !== undefined || world.applier.isApplied(kind, part.object, live))
     return "AsWanted";
   return covers(live, part.object) ? "Unconfirmed" : "Different";
 }
 
-/** One that is deleted already waits for somebody's finalizer: to delete it again would take the turn of every other step. */
+/**
+ * The state of an object that should not exist. A terminating one is waiting for another controller's finalizer, and
+ * needs no step: deleting it in every reconcile would starve all other steps.
+ */
 function unwantedState(live: KubeObject | undefined): ClusterObject["state"] {
   return live && live.metadata.deletionTimestamp === undefined ? "Unwanted" : "AsWanted";
 }
 
-/** Makes an object be what it should be. One that does not belong to the cluster is never written. */
+/** Creates, updates or deletes one object to reach its desired state. It never writes an object of another owner. */
 export async function applyOwnedObject(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart): Promise<void> {
   const place = placeOf(cluster, part);
   const { client, informers, applier } = world;
@@ -98,7 +104,7 @@ export async function applyOwnedObject(world: ControllerWorld, cluster: EtcdClus
     if (known) await deleteObject(client, kind, known, "same-object");
     return;
   }
-  // The caches know only what has the operator's label: whoever else has the name is asked for.
+  // The caches hold only objects with the operator's label, so ask the API server whether the name is taken.
   const live = known ?? (await findOwn(world, cluster, kind, place));
   await applier.apply(kind, part.object, live, informer, "unchanged");
 }
@@ -135,7 +141,7 @@ function storeOf(
   }
 }
 
-/** What the API server answers for a kind is an object of that kind. */
+/** Erases the object type. This is safe because the API server returns objects of the requested kind. */
 function store<T extends KubeObject>(kind: ResourceKind<T>, informer: Informer<T>): Store {
   return { kind, informer };
 }

@@ -17,8 +17,8 @@ interface Remembered extends Refusal {
 }
 
 /**
- * What the API server did not take, by cluster, with the time of the next attempt. It is a part of what is observed: a new
- * operator finds out by trying.
+ * Remembers, for each cluster, the steps that the API server refused and when to retry them. The refusals become part
+ * of the observation. They are kept only in memory: a restarted operator rediscovers them by trying the steps.
  */
 export class RefusalMemory {
   readonly #byCluster = new Map<string, ReadonlyMap<string, Remembered>>();

@@ -4,8 +4,8 @@ import { ANNOTATIONS, LABELS } from "../../types/names.ts";
 import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
 
 /**
- * The labels that take members out of the client Service before they are removed. They stay in the Service while no other
- * member is ready. Pods from before the label get it only when the cluster shrinks.
+ * Computes the pod labels that take members out of the client Service before a scale-down removes them. They stay in
+ * the Service while no other member is ready. A pod that lacks the label gets it only when the cluster shrinks.
  */
 export function servingParts(
   cluster: EtcdCluster,

@@ -2,9 +2,10 @@ import { MEMBER_CONTAINER } from "../../types/names.ts";
 import type { StoredPod } from "./cluster-objects.ts";
 
 /**
- * Since when pods have not answered although their containers run, by this operator's own clock: the clocks of the API server
- * and the kubelets may be others, and a container whose image takes long to pull has said nothing because it cannot. A new
- * operator begins to count anew.
+ * Tracks since when each pod has not responded although its container is running.
+ *
+ * It uses the operator's own clock, because the clocks of the API server and the kubelets may differ from it. Time
+ * before the container runs, such as a slow image pull, does not count. A restarted operator counts from zero.
  */
 export class SilenceMemory {
   /** By the UIDs of cluster and pod. */

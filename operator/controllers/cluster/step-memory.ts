@@ -8,8 +8,9 @@ interface Remembered {
 }
 
 /**
- * What became of each cluster's last step. A step that the members do not take yet is asked for again and again: it is
- * told once, and its condition says what they answered. Nothing is decided by this memory, it only chooses words.
+ * Remembers each cluster's last step and why it was not possible yet. A step that the members keep rejecting is retried
+ * many times. This memory lets the controller log it once and show the members' response in the condition. It affects
+ * only messages, never decisions.
  */
 export class StepMemory {
   readonly #last = new Map<string, Remembered>();

@@ -26,7 +26,10 @@ import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 /** What a restore waits for usually changes with an event; this is for what is over at a certain time. */
 const LOOK_AGAIN_MS = 15_000;
 
-/** Makes the cluster that a restore asks for, and follows it until it is complete. */
+/**
+ * Reconciles EtcdRestores: resolves the snapshot, creates the EtcdCluster (or asks an existing one to restore in
+ * place), and tracks that cluster until the restore is complete.
+ */
 export class EtcdRestoreController {
   readonly #world: ControllerWorld;
 

@@ -12,7 +12,7 @@ import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-filling.ts";
 import { sourceJobOutcome } from "./source-job.ts";
 
-/** Everything that a decision about a restore rests on, from the caches. */
+/** Builds the observation that `restoreStep` decides on, from the informer caches. */
 export async function observeRestore(world: ControllerWorld, restore: EtcdRestore): Promise<RestoreObservation> {
   const { informers, clock } = world;
   const { namespace } = restore.metadata;

@@ -12,7 +12,10 @@ import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
 
-/** Makes the Job that looks for the backup of a restore. */
+/**
+ * Creates the Job that finds the latest backup in a store. This file manages the two Jobs that inspect an EtcdRestore's
+ * source: this one, and the one that checks the snapshot.
+ */
 export async function createFindJob(world: ControllerWorld, restore: EtcdRestore): Promise<void> {
   const { name = "" } = restore.spec.source.latest?.storeRef ?? {};
   await createSourceJob(world, restore, name, { purpose: "find" });

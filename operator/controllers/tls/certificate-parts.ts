@@ -15,7 +15,7 @@ import { inheritedData, memberData } from "./leaf-data.ts";
 import { observeAuthority } from "./observe-authority.ts";
 import { writeCertificate } from "./write-certificate.ts";
 
-/** Compares a certificate that there is with what it should be. */
+/** Compares one of a cluster's certificate Secrets with its desired state. */
 export function certificateState(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
@@ -38,7 +38,7 @@ export function certificateState(
   return judged.renewalMs <= nowMs && nowMs < judged.expiryMs ? "Aging" : "Different";
 }
 
-/** Makes a certificate, or makes it anew, with a key of its own. */
+/** Issues or reissues one of a cluster's certificates, with its own key, and writes it to its Secret. */
 export function applyCertificate(
   world: ControllerWorld,
   cluster: EtcdCluster,

@@ -11,7 +11,10 @@ import { ownObject } from "../own-object.ts";
 type Caches = Pick<ControllerWorld, "informers">;
 export type StoredSecret = NonNullable<(typeof secretKind)["objects"]>;
 
-/** The Secret with a certificate of the cluster, if there is one that belongs to it. One that the spec has no more use for does not count. */
+/**
+ * Returns the cluster's own certificate Secret for a purpose, from the cache. Undefined if the Secret is missing, or if
+ * the spec does not call for that certificate.
+ */
 export function certificateSecret(
   world: Caches,
   cluster: EtcdCluster,

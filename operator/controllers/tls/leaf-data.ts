@@ -6,7 +6,10 @@ import { neededSecretNames } from "./observe-member-secrets.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** Data of the cluster's own Secrets beside the authority's. Spare ones do not count: nobody keeps them up to date. */
+/**
+ * Returns the data of the cluster's leaf certificate Secrets: those of members and clients, but not the CA's. Spare
+ * member Secrets are excluded, because the operator does not keep them up to date.
+ */
 export function leafData(world: Caches, cluster: EtcdCluster): readonly SecretData[] {
   const clients = (["Operator", "Backup", "Connection"] as const)
     .map((purpose) => certificateData(world, cluster, purpose))

@@ -6,7 +6,9 @@ import { certificateData } from "./certificate-secret.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { leafData } from "./leaf-data.ts";
 
-/** How far a change of the cluster's authority is, and whether the end of its announcement has to be written down. */
+/**
+ * Observes the stage of the cluster's CA rotation, and whether it is time to record that all Secrets trust the new CA.
+ */
 export function observeAuthority(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,

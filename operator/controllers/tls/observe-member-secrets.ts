@@ -21,7 +21,7 @@ import type { ControllerWorld } from "../controller-world.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** How it stands with the members' Secrets. */
+/** The state of the members' certificate Secrets: which are needed, which are spare, and which pods mount them. */
 export interface ObservedMemberSecrets {
   readonly needed: MemberSecrets;
   /** Names of those that are there beside them. */
@@ -36,12 +36,12 @@ export interface ObservedMemberSecrets {
   readonly firstUncertified: number | undefined;
 }
 
-/** A cluster's objects, and how it stands with the Secrets that go with them. */
+/** A cluster's StatefulSet, pods and claims, with the state of its member Secrets. */
 export interface ObjectsWithSecrets extends ClusterObjects {
   readonly secrets: ObservedMemberSecrets;
 }
 
-/** Reads both from the caches, at one moment. */
+/** Reads a cluster's objects and its member Secrets from the caches together, so that they are consistent. */
 export function objectsWithSecrets(world: Caches, cluster: EtcdCluster): ObjectsWithSecrets {
   const objects = clusterObjects(world.informers, cluster);
   return { ...objects, secrets: observeMemberSecrets(world, cluster, objects) };

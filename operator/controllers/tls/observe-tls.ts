@@ -63,7 +63,10 @@ export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
   return modes.some((mode) => mode !== undefined && mode !== "Disabled");
 }
 
-/** TLS between clients and members as it is now, or as it will be when there are members. */
+/**
+ * Observes a cluster's TLS state: its mode, the next certificate renewal and expiry, and any CA rotation. For a cluster
+ * without pods, the mode is the one that they will start with.
+ */
 export function observedTls(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,

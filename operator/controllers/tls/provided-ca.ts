@@ -11,7 +11,10 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** Whether the operator signs with an authority that the user has brought, or that an issuer has signed. */
+/**
+ * Whether this certificate is a CA that the operator does not generate, because the user provides it or a cert-manager
+ * issuer signs it. The functions below validate that CA and copy it for the cluster's own Secret.
+ */
 export function hasProvidedCa({ spec }: EtcdCluster, { purpose }: Pick<WantedCertificate, "purpose">): boolean {
   return purpose === "Authority" && (spec.tls?.authoritySecretRef ?? spec.tls?.issuerRef) !== undefined;
 }

@@ -10,7 +10,7 @@ import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** Whether the cluster's own Secret has what the user has brought last, and that is still good. */
+/** Whether the cluster's own Secret holds a copy of the latest user-provided certificate, and that is still valid. */
 export function isProvidedCertificateCurrent(
   world: Caches,
   cluster: EtcdCluster,
@@ -22,7 +22,10 @@ export function isProvidedCertificateCurrent(
   return Object.entries(broughtData(brought, wanted)).every(([key, value]) => own?.[key] === value);
 }
 
-/** What the cluster's own Secret should have; throws if that is not to be had. Pods mount the copy, so a mistake never reaches them. */
+/**
+ * Validates a user-provided certificate and returns the data for the cluster's own Secret. Throws if it is missing or
+ * unusable. Pods mount only this copy, so a mistake never reaches them.
+ */
 export function takenCertificate(
   world: Caches,
   cluster: EtcdCluster,

@@ -9,7 +9,7 @@ import { findOwn } from "../find-own.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
-/** Asks cert-manager for the cluster's authority; throws until that is in its Secret. May be repeated. */
+/** Requests the cluster's CA certificate from cert-manager, and throws until it is in its Secret. Safe to repeat. */
 export async function requestAuthority(
   world: ControllerWorld,
   cluster: EtcdCluster,

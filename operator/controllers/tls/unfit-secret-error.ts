@@ -1,4 +1,4 @@
-/** The authority or certificate that the spec names is not to be had, or cannot be the cluster's. */
+/** Thrown when the CA or certificate that the spec names is missing, or cannot be used for the cluster. */
 export class UnfitSecretError extends Error {
   override readonly name = "UnfitSecretError";
 }

@@ -29,7 +29,7 @@ export interface CertificatePlace {
   readonly former: SecretData | undefined;
 }
 
-/** Writes a Secret with a certificate that the cluster's authority has signed, or that the user has brought. */
+/** Creates or updates a certificate Secret. The cluster's CA signs the certificate, unless the user provides it. */
 export async function writeCertificate(
   world: ControllerWorld,
   cluster: EtcdCluster,

@@ -40,7 +40,7 @@ const REFUSALS: ReadonlySet<UserReason> = new Set([
   "Drifted",
 ]);
 
-/** Makes the user, the role and the certificate of each EtcdUser, and sees to it that they stay as they are. */
+/** Reconciles EtcdUsers: creates each one's etcd user, role and certificate, and checks them periodically for drift. */
 export class EtcdUserController {
   readonly #world: ControllerWorld;
   /** By UID: for which spec and cluster the user was last seen to be as wanted. */

@@ -12,7 +12,7 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { clientEndpoint } from "../cluster/observe/probe-members.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
 
-/** Looks at the user in etcd and at its role. */
+/** Reads an EtcdUser's account, which is its user and its role, from etcd. */
 export async function lookAtAccount(
   world: ControllerWorld,
   user: EtcdUser,
@@ -22,7 +22,7 @@ export async function lookAtAccount(
   return result.ok ? result.value : { trouble: result.failure.message };
 }
 
-/** Changes them. */
+/** Applies changes to that user and role in etcd. */
 export function changeUser(
   world: ControllerWorld,
   user: EtcdUser,

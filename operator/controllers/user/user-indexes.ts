@@ -7,7 +7,7 @@ export const BY_CLUSTER_OF_USER = "clusterOfUser";
 /** The index of users by who they are in etcd: several EtcdUsers may name the same. */
 export const BY_ACCOUNT = "account";
 
-/** How users are found. */
+/** The informer indexes that find EtcdUsers by their cluster and by their etcd user name. */
 export const USER_INDEXES = {
   [BY_CLUSTER_OF_USER]: (user: EtcdUser): readonly string[] => [clusterKey(user)],
   [BY_ACCOUNT]: (user: EtcdUser): readonly string[] => [accountKey(user)],

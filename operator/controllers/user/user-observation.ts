@@ -9,7 +9,7 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { accountKey, BY_ACCOUNT, clusterKey } from "./user-indexes.ts";
 import { hasUserSecret } from "./user-secret.ts";
 
-/** Everything that a decision about an EtcdUser rests on, but for what etcd has. */
+/** Builds the observation that `userStep` decides on from the informer caches, except for the account in etcd. */
 export function observeUser(world: ControllerWorld, user: EtcdUser): Omit<UserObservation, "account"> {
   const cluster = clusterOf(world, user);
   const first = firstUser(world.informers.users.byIndex(BY_ACCOUNT, accountKey(user)));

@@ -3,7 +3,10 @@ import type { WorkQueue } from "../../kube/work-queue.ts";
 import type { Informers } from "../informers.ts";
 import { BY_ACCOUNT, BY_CLUSTER_OF_USER } from "./user-indexes.ts";
 
-/** Tells the queue of EtcdUsers what may matter to them: their Secret, their cluster, and who else has their name. */
+/**
+ * Connects the informers to the EtcdUser work queue. An EtcdUser is queued when it changes, and when its Secret, its
+ * cluster or another EtcdUser with the same etcd user name does.
+ */
 export function feedUserQueue({ users, clusters, secrets }: Informers, queue: Pick<WorkQueue, "add">): void {
   const usersOf = (index: string, value: string): void => {
     for (const user of users.byIndex(index, value)) queue.add(keyOf(user));

@@ -17,7 +17,10 @@ import { clusterOf } from "./user-observation.ts";
 /** A cluster that sleeps, or has no quorum, is asked again. */
 const LOOK_AGAIN_MS = 15_000;
 
-/** Deletes user and role in etcd, then lets their EtcdUser go. The Secret goes after it. */
+/**
+ * Reconciles an EtcdUser that is being deleted: deletes its user and role in etcd, then removes the finalizer.
+ * Kubernetes garbage-collects the Secret afterwards.
+ */
 export async function removeUser(world: ControllerWorld, user: EtcdUser): Promise<WorkResult | undefined> {
   const { client, informers, clock } = world;
   if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;

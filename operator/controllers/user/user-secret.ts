@@ -14,7 +14,7 @@ import { writeCertificate } from "../tls/write-certificate.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
 
-/** Whether a user has its Secret, with a certificate that the members take and that need not be renewed yet. */
+/** Whether an EtcdUser's Secret exists, with a certificate that the members trust and that is not due for renewal. */
 export function hasUserSecret(world: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
   const secret = secretOf(world, user);
   const authority = certificateData(world, cluster, "Authority");
@@ -30,7 +30,7 @@ export function hasAuthority(world: Caches, cluster: EtcdCluster): boolean {
   return isTaken(world, cluster, certificateSecret(world, cluster, "Authority"));
 }
 
-/** Makes the Secret, or its certificate anew. */
+/** Creates an EtcdUser's Secret, or reissues the certificate in it. */
 export function writeUserSecret(world: ControllerWorld, user: EtcdUser, cluster: EtcdCluster): Promise<void> {
   const known = secretOf(world, user);
   // Whom an authority has signed that is trusted no more must not trust it either.

@@ -27,8 +27,9 @@ export interface AuthPorts extends Pick<ControllerWorld, "clock" | "informers"> 
 }
 
 /**
- * Whether authentication is on, where that matters: because the spec says what it should be, or because members are to take no
- * more certificates. Without these the operator could not even turn it off.
+ * Asks the members whether authentication is enabled, but only if planning needs to know: when the spec sets it, or
+ * when members are about to stop accepting certificates. Without a certificate, the operator could not even disable
+ * authentication.
  */
 export async function observeAuth(
   { clock, informers, clients, memory }: AuthPorts,

@@ -36,22 +36,25 @@ import type { RefusalMemory } from "../refusal-memory.ts";
 import type { SilenceMemory } from "../silence-memory.ts";
 import { desiredObjects } from "../desired-objects.ts";
 
-/** An observation, and the objects that it was made of. */
+/** An observation, together with the Kubernetes objects that it was built from. */
 export interface Observed {
   readonly observation: Observation;
   readonly objects: ObjectsWithSecrets;
-  /** What the objects beside the pods should be. */
+  /** The desired state of the cluster's objects. */
   readonly parts: readonly WantedPart[];
 }
 
-/** What this operator has seen of clusters before, and nobody else can tell. */
+/** What this operator process remembers from earlier reconciles, because no other source can provide it. */
 export interface ObserverMemory {
   readonly refusals: RefusalMemory;
   readonly silences: SilenceMemory;
   readonly authentication: RecentAnswers<AuthAnswer>;
 }
 
-/** Looks at everything that a decision about a cluster rests on: the caches, and each member anew. */
+/**
+ * Builds the observation that `plan` decides on. It reads the cluster's Kubernetes objects from the informer caches,
+ * and queries every member directly.
+ */
 export async function observeCluster(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -121,7 +124,7 @@ export async function observeCluster(
   return { observation, objects, parts };
 }
 
-/** What a pod's process said when it was asked. */
+/** A pod and the result of probing its process. */
 interface Look {
   readonly ordinal: number;
   readonly pod: StoredPod;
@@ -144,7 +147,7 @@ function observedPods(
   });
 }
 
-/** Whoever takes a wish back has nothing refused any more. */
+/** Whether a refusal is obsolete because its object is in the desired state, as after the spec change is reverted. */
 function isDone(objects: readonly ClusterObject[], refused: Refusal["key"]): boolean {
   return objects.some(({ kind, name, state }) => {
     return state === "AsWanted" && refusalKey({ kind: "ApplyObject", object: kind, name }) === refused;

@@ -17,7 +17,7 @@ import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { isOwnerless } from "../../own-object.ts";
 
-/** How a cluster was deleted, and how far its last backup is; undefined unless it is being deleted. */
+/** Observes a cluster's deletion: its policy and the progress of its final backup. Undefined if it is not deleted. */
 export async function observeClusterDeletion(
   world: ControllerWorld,
   cluster: EtcdCluster,

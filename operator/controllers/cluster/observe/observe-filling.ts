@@ -14,7 +14,10 @@ import { observeJob } from "../../observe-job.ts";
 type Caches = Pick<ControllerWorld, "informers">;
 type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
-/** How far a cluster that begins with a backup is with it; undefined for any other, and as soon as the cluster has its id. */
+/**
+ * Observes the restore of a backup into the first member's volume. Undefined if the cluster does not bootstrap from a
+ * backup, or already has its cluster id.
+ */
 export async function observeFilling(world: Looking, cluster: EtcdCluster): Promise<Filling | undefined> {
   const snapshot = seedSnapshot(cluster);
   if (!snapshot) return undefined;

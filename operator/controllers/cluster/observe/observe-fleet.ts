@@ -16,7 +16,7 @@ type Caches = Pick<ControllerWorld, "informers" | "platform" | "clock">;
 /** With these reasons a cluster is not on its way, and nothing is wrong with that. */
 const AT_REST: readonly string[] = ["AsWanted", "Hibernated", "Paused"] satisfies readonly ClusterReason[];
 
-/** Looks at all clusters that an upgrade of the operator has to roll. */
+/** Observes all clusters that an operator upgrade may have to roll, so that the plan can roll them one at a time. */
 export function observeUpgrade(world: Caches, cluster: EtcdCluster): Upgrade {
   const fleet = world.informers.clusters
     .list()

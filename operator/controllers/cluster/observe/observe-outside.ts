@@ -6,7 +6,9 @@ import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { ownObject } from "../../own-object.ts";
 
-/** Where clients outside of Kubernetes reach the members now, by what has become of the Service. */
+/**
+ * Returns the addresses at which clients outside Kubernetes reach the members, from the client Service and the pods.
+ */
 export function observeOutside(
   { informers }: Pick<ControllerWorld, "informers">,
   cluster: EtcdCluster,

@@ -10,7 +10,7 @@ import { podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 
-/** What `spec.recovery` asks for, and how far its backups are. */
+/** Observes the recovery that `spec.recovery` requests, and the progress of its backups. */
 export function observeRecovery(
   world: ControllerWorld,
   cluster: EtcdCluster,

@@ -7,7 +7,7 @@ import type { EtcdRestore } from "../../../types/etcd-restore.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 
-/** Whether a restore in place is asked for, or under way. */
+/** Observes whether a restore in place is requested or in progress for the cluster. Undefined if it is neither. */
 export function observeReplacement(world: ControllerWorld, cluster: EtcdCluster): Replacement | undefined {
   const { restoring } = cluster.status ?? {};
   const asking = askingRestore(world, cluster);

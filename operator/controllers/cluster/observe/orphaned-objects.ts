@@ -24,7 +24,7 @@ import type { ControllerWorld } from "../../controller-world.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { isOwnerless } from "../../own-object.ts";
 
-/** An object that an earlier EtcdCluster of the same name has left. */
+/** An object that an earlier EtcdCluster of the same name left behind. */
 export interface OrphanedObject {
   /** Its kind and name. */
   readonly label: string;
@@ -33,8 +33,9 @@ export interface OrphanedObject {
 }
 
 /**
- * What `--cascade=orphan` or a restore of the namespace has left without an owner. The StatefulSet and its pods are replaced: they
- * name the former UID in fields that cannot change. Deleting them keeps the claims.
+ * Lists the objects that `--cascade=orphan` or a restore of the namespace left without an owner, so that the cluster
+ * can adopt them. The StatefulSet and its pods are replaced instead, because they have the former UID in immutable
+ * fields. Deleting them keeps the claims.
  */
 export function orphanedObjects(world: ControllerWorld, cluster: EtcdCluster): readonly OrphanedObject[] {
   const { informers } = world;

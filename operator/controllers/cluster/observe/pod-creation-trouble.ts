@@ -4,8 +4,9 @@ import type { StoredStatefulSet } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 
 /**
- * Why a StatefulSet has fewer pods than it should, in the API server's words: a quota, a policy, a security context that is not
- * allowed. Only its events say so. Undefined: it has all of them, or nothing is said to be the matter.
+ * Returns the API server's explanation of why a StatefulSet cannot create its pods, such as a quota, a policy or a
+ * forbidden security context. Only the StatefulSet's events contain it. Undefined if all pods exist or no event reports
+ * a failure.
  */
 export async function podCreationTrouble(
   { client }: Pick<ControllerWorld, "client">,

@@ -9,12 +9,12 @@ import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../
 import type { StoredPod } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 
-/** Where a pod listens for clients, by its address; undefined while it has none. */
+/** The pod's client URL, built from its IP address. Undefined while it has no address. */
 export function clientEndpoint(pod: StoredPod): string | undefined {
   return endpoint(pod, PORTS.client);
 }
 
-/** Where a pod listens for its peers, and for the operator. */
+/** The pod's peer URL, which the operator also uses for probes and permits. */
 export function peerEndpoint(pod: StoredPod): string | undefined {
   return endpoint(pod, PORTS.peer);
 }
@@ -25,12 +25,15 @@ function endpoint(pod: StoredPod, port: number): string | undefined {
   return hostUrl(ip, port, tlsModeOf(pod) !== "Disabled");
 }
 
-/** What members are asked with. */
+/** The dependencies that probing a member needs. */
 export interface MemberPorts extends Pick<ControllerWorld, "askPeer" | "releases"> {
   readonly members: MemberClients;
 }
 
-/** What the process in a pod says of itself. What another pod says that has got its address meanwhile does not count. */
+/**
+ * Probes the process in a pod: asks its peer port for its identity and, if it is running, checks its health. A response
+ * from another pod that has taken over the address counts as Unreachable.
+ */
 export async function probePod({ members, askPeer, releases }: MemberPorts, pod: StoredPod): Promise<Process> {
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
@@ -61,25 +64,25 @@ function formerOwner({ formerClusterUid, etcdClusterId }: Identity): Pick<Waitin
   return { former: { clusterUid: formerClusterUid, clusterId: etcdClusterId } };
 }
 
-/** Of a process whose peer port says that it runs. */
+/** Classifies a process whose peer port reports that it is running. */
 function runningProcess({ memberId, etcdClusterId, plainConnections }: Identity, health: MemberHealth): Process {
   if (health.kind === "Running") return { ...health, ...(plainConnections !== undefined && { plainConnections }) };
   const id = memberId === undefined ? {} : { memberId };
-  // It does not serve clients (yet).
+  // The process does not serve clients, or not yet.
   if (health.kind === "Unreachable") return { kind: "Starting", ...id, message: health.message };
   if (memberId === undefined || etcdClusterId === undefined) return { kind: "Starting", ...id };
   return { kind: "LoginRequired", memberId, clusterId: etcdClusterId, healthy: health.healthy };
 }
 
-/** A pod with what its process says. */
+/** A pod and the result of probing its process. */
 export interface ProbedPod {
   readonly pod: StoredPod;
   readonly process: Process;
 }
 
 /**
- * The linearizable member list, asked of the members that run, the healthy ones first, and only of those of the cluster
- * whose id is latched; undefined if none of them has a quorum behind it.
+ * Reads the member list linearizably from the running voters, healthy ones first. If the status records a cluster id,
+ * only members of that cluster are asked. Returns undefined if none of them has a quorum.
  */
 export async function readMembers(
   clients: MemberClients,
@@ -98,7 +101,7 @@ export async function readMembers(
   });
 }
 
-/** Where voters that run take clients, the healthy ones first; with an id only those of that cluster. */
+/** The client URLs of the running voters, healthy ones first. With `clusterId`, only the voters of that cluster. */
 export function votersOf(looks: readonly ProbedPod[], clusterId?: HexId): readonly string[] {
   const running = looks.flatMap(({ pod, process }) => {
     const at = clientEndpoint(pod);

@@ -17,8 +17,8 @@ import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
 
 /**
- * Does one step. It decides nothing: what it finds different from what was observed makes it fail, and the next look
- * decides anew. A StepError says in words why.
+ * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
+ * the next reconcile plans again. A StepError explains the failure to the user.
  */
 export async function executeStep(
   world: ControllerWorld,
@@ -100,7 +100,7 @@ const AFTER = {
   DisableAuth: "after-disable-auth",
 } as const;
 
-/** Written down first: whatever happens then, nobody else is given leave to found this cluster. */
+/** Records the seed in the status, then sends its permit. In this order, no crash can let a second pod bootstrap. */
 async function foundCluster(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -128,7 +128,7 @@ async function requestBackup(
   try {
     informers.backups.remember(await client.create(backupKind, wanted));
   } catch (error) {
-    // Made before a crash.
+    // The backup may already exist, from an attempt before a crash.
     if (!isFault(error, "AlreadyExists")) throw error;
   }
 }

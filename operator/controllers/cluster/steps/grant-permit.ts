@@ -13,7 +13,10 @@ import type { ControllerWorld } from "../../controller-world.ts";
 import { peerEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
 
-/** Leave to found the cluster, alone, from nothing or from what a restore has put into the volume. */
+/**
+ * Sends the permit that lets a pod bootstrap a one-member cluster, either empty or from a restored volume. A permit is
+ * a signed message to the pod's peer port, without which a new member does not start.
+ */
 export async function grantSeed(
   world: ControllerWorld,
   cluster: EtcdCluster,

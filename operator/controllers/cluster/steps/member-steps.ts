@@ -26,19 +26,19 @@ import { clientEndpoint } from "../observe/probe-members.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { StepError } from "./step-error.ts";
 
-/** A change of who is a member, who leads, or who may call. */
+/** A step that calls the etcd API to change the membership, the leader or authentication. */
 export type MemberStep =
   AddLearner | Promote | MoveLeader | RemoveMember | StartReplace | FinishReplace | EnableAuth | DisableAuth;
 
 type Client = ReturnType<MemberClients["of"]>;
 
-/** What a step came to: done, or asked for and not possible yet, for a reason that passes by itself. */
+/** The result of a step: done, or not possible yet for a reason that resolves itself. */
 export type StepOutcome = { readonly kind: "Done" } | { readonly kind: "NotYet"; readonly why: string };
 
-/** It was done. */
+/** The outcome of a step that succeeded. */
 export const DONE: StepOutcome = { kind: "Done" };
 
-/** Asks the cluster for a change. Every one may be repeated. */
+/** Executes a step through the cluster's etcd API. Every step is safe to repeat. */
 export async function changeMembers(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -70,10 +70,12 @@ export async function changeMembers(
   }
 }
 
-/** What passes by itself: members that were not in touch for long enough after the last change, or elect a leader. */
+/**
+ * Transient failures: members have not been connected for long enough since the last change, or are electing a leader.
+ */
 const PASSING: ReadonlySet<EtcdFailureKind> = new Set(["Refused", "NotLeader", "NoQuorum"]);
 
-/** The server knows better whether a change is possible now, and is asked again. */
+/** Converts an etcd result into an outcome. The server decides if a change is possible now, so NotYet means retry. */
 function outcomeOf<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () => true): StepOutcome {
   if (result.ok) return isDone(result.value) ? DONE : { kind: "NotYet", why: "it has not caught up yet" };
   const { kind, message } = result.failure;
@@ -81,7 +83,9 @@ function outcomeOf<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () 
   throw new StepError(message);
 }
 
-/** Of the healthy voters, the leader first: whoever else is asked has to hand the change on to it. */
+/**
+ * The client URLs of the healthy voters. The leader is first, because any other member must forward the change to it.
+ */
 function votersEndpoints({ observation, objects }: Observed): readonly string[] {
   const voters = observation.pods.flatMap(({ ordinal, process }) =>
     process.kind === "Running" && process.healthy && !process.isLearner

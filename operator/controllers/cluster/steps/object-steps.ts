@@ -28,7 +28,7 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { scaleStatefulSet } from "./scale-stateful-set.ts";
 
-/** A change of Kubernetes objects. */
+/** A step that changes Kubernetes objects. */
 export type ObjectStep =
   | AddFinalizer
   | ApplyObject
@@ -40,7 +40,7 @@ export type ObjectStep =
   | DeleteClaim
   | RemoveFinalizer;
 
-/** Asks the API server for a change. Every one may be repeated; what it refuses is thrown. */
+/** Executes a step through the Kubernetes API. Every step is safe to repeat. Throws if the API server refuses it. */
 export async function changeObjects(
   world: ControllerWorld,
   cluster: EtcdCluster,
@@ -91,7 +91,7 @@ export async function changeObjects(
   }
 }
 
-/** What an earlier cluster of the same name has left is collected first. */
+/** Runs `act`. Returns NotYet while an object of an earlier cluster of the same name awaits garbage collection. */
 async function afterFormer(act: () => Promise<void>): Promise<StepOutcome> {
   try {
     await act();
@@ -111,8 +111,9 @@ async function holdCluster(
 }
 
 /**
- * That very pod and no successor of it, and only if a drain has not taken another one. A pod whose container does not run is
- * nothing that a budget could save: without a quorum it would forbid what may heal the cluster.
+ * Evicts the pod with this UID, never its replacement. An eviction respects the disruption budget, so it waits if a
+ * drain has already taken another pod. A pod whose container is not running is deleted regardless: the budget protects
+ * nothing there, and without a quorum it would forbid the restart that may fix the cluster.
  */
 async function deletePod({ client }: ControllerWorld, { uid }: DeletePod, { objects }: Observed): Promise<StepOutcome> {
   const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);

@@ -3,7 +3,10 @@ import type { StoredClaim } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 
-/** Writes on the very claim that was looked at, if nobody has written on it since; false if there was none with that UID. */
+/**
+ * Patches the labels or annotations of an observed claim, with its resourceVersion as a precondition. Returns false if
+ * no observed claim has this UID.
+ */
 export async function patchClaim(
   { client, informers }: ControllerWorld,
   { objects }: Observed,

@@ -5,8 +5,8 @@ import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 
 /**
- * Writes a part of a cluster's status, under the very version of the object that was decided on: if anything else has
- * changed it, this fails with Conflict, and whatever was to follow does not happen.
+ * Writes part of a cluster's status, with the resourceVersion that the decision was based on as a precondition. If the
+ * object has changed since, the write fails with Conflict and the rest of the step does not run.
  */
 export function recordStatus(
   { client, informers }: ControllerWorld,

@@ -13,7 +13,7 @@ import { backupOfSurvivor } from "../observe/observe-recovery.ts";
 import { askingRestore } from "../observe/observe-replacement.ts";
 import { StepError } from "./step-error.ts";
 
-/** A step between two lives of a cluster. Each is one write of the status, under the version that was decided on. */
+/** A step that begins, rolls back or finishes a restore in place. */
 export type ReplacingStep = BeginReplacement | AbandonReplacement | EndReplacement;
 
 const AFTER = {
@@ -22,12 +22,15 @@ const AFTER = {
   EndReplacement: "after-end-replacement",
 } as const;
 
-/** Whether a step is one of these. */
+/** Whether the step is a `ReplacingStep`. */
 export function isReplacingStep(step: Step): step is ReplacingStep {
   return Object.hasOwn(AFTER, step.kind);
 }
 
-/** Does one of them. */
+/**
+ * Begins, rolls back or finishes a restore in place. Each step is one status write, with the resourceVersion that the
+ * decision was based on as a precondition.
+ */
 export async function executeRestoreInPlace(
   world: ControllerWorld,
   cluster: EtcdCluster,

@@ -27,7 +27,7 @@ import { restoreJobOf } from "../observe/observe-filling.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
 
-/** A step on the way from a backup to the volume of a cluster's first member. */
+/** A step of restoring a backup into the volume of a cluster's first member. */
 export type FillingStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
 
 const KINDS: ReadonlySet<Step["kind"]> = new Set<FillingStep["kind"]>([
@@ -37,12 +37,12 @@ const KINDS: ReadonlySet<Step["kind"]> = new Set<FillingStep["kind"]>([
   "DeleteRestoreJob",
 ]);
 
-/** Whether a step is one of these. */
+/** Whether the step is a `FillingStep`. */
 export function isFillingStep(step: Step): step is FillingStep {
   return KINDS.has(step.kind);
 }
 
-/** Does one of them; every one may be repeated. */
+/** Executes one step of restoring a backup into the first member's volume. Every step is safe to repeat. */
 export async function restoreSeedVolume(
   world: ControllerWorld,
   cluster: EtcdCluster,

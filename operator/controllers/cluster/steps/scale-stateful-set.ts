@@ -11,8 +11,8 @@ import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
 
 /**
- * Sets the number of pods, and makes the StatefulSet if there is none. The rest of one that there is stays as it is: a
- * template that is refused, or has to wait, does not keep a cluster from growing.
+ * Sets the StatefulSet's replica count, or creates the StatefulSet if it is missing. No other field of an existing one
+ * changes, so a pod template that is refused or postponed does not keep the cluster from growing.
  */
 export async function scaleStatefulSet(
   world: ControllerWorld,

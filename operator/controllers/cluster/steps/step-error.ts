@@ -1,4 +1,4 @@
-/** A step that could not be done. It is not repeated as such: the next look at the cluster decides anew. */
+/** The error of a step that failed. The step is not retried directly: the next reconcile observes and plans again. */
 export class StepError extends Error {
   override readonly name = "StepError";
 }
