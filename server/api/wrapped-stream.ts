@@ -1,4 +1,4 @@
-import type { AnswerTaker } from "../base/answer-taker.ts";
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import type { StreamCall } from "../rpc/service.ts";
 
 /** A stream that stands before another one and passes on whatever it does not override. */
@@ -14,8 +14,8 @@ export abstract class WrappedStream implements StreamCall<unknown, unknown> {
     return this.#call.isCancelled;
   }
 
-  get taker(): AnswerTaker | undefined {
-    return this.#call.taker;
+  get consumer(): ResponseConsumer | undefined {
+    return this.#call.consumer;
   }
 
   onCancelled(run: () => void): void {

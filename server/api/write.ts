@@ -57,8 +57,8 @@ class Owed implements Asker {
     return this.#asker.isCancelled;
   }
 
-  get taker(): Asker["taker"] {
-    return this.#asker.taker;
+  get consumer(): Asker["consumer"] {
+    return this.#asker.consumer;
   }
 }
 

@@ -11,7 +11,8 @@ import type {
   ResponseHeader,
 } from "../proto/gen/rpc_pb.js";
 import { ready, type Deferred } from "../mvcc/deferred.ts";
-import { LEAST_CLAIM_BYTES, recordsOf, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { recordsOf, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import type { RangeView } from "../mvcc/range-plan.ts";
@@ -89,7 +90,7 @@ export function* deleteRange(
   return {
     *make() {
       const bytes = recordBytes(deleted);
-      if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
+      if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
       return new DeleteAnswer(header, yield* recordsOf(records, deleted));
     },
   };

@@ -1,7 +1,8 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
-import type { AnswerTaker } from "../base/answer-taker.ts";
-import { STREAM_BYTES, type CallAccount } from "../rpc/call-account.ts";
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
+import { STREAM_BYTES } from "../memory/limits.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { timeoutMsOf } from "../rpc/timeout-header.ts";
 
@@ -12,17 +13,17 @@ const FORWARDED = new Set(["accept", "authorization", "content-type", "host", "o
 const METADATA_PREFIX = "grpc-metadata-";
 
 /** A call that came over HTTP. */
-export class GatewayCall implements CallContext, AnswerTaker {
+export class GatewayCall implements CallContext, ResponseConsumer {
   readonly host: string;
   readonly connection: object;
   readonly memory: CallAccount;
   /** There is one answer at a time on a connection. */
   readonly isBehind = false;
   /** Records and message are claimed by themselves; JSON and its bytes come on top. */
-  readonly forms = 2;
+  readonly copies = 2;
   readonly #headers: IncomingHttpHeaders;
   readonly #onCancelled: (() => void)[] = [];
-  readonly #onOver: (() => void)[] = [];
+  readonly #onFinished: (() => void)[] = [];
   #isCancelled = false;
   #isOver = false;
   readonly #hangUp: () => void;
@@ -41,16 +42,16 @@ export class GatewayCall implements CallContext, AnswerTaker {
     this.#hangUp = hangUp;
   }
 
-  get taker(): AnswerTaker {
+  get consumer(): ResponseConsumer {
     return this;
   }
 
-  onOver(run: () => void): void {
+  onFinished(run: () => void): void {
     if (this.#isOver) run();
-    else this.#onOver.push(run);
+    else this.#onFinished.push(run);
   }
 
-  giveUp(): void {
+  abort(): void {
     this.#hangUp();
   }
 
@@ -58,7 +59,7 @@ export class GatewayCall implements CallContext, AnswerTaker {
   end(): void {
     this.#isOver = true;
     this.memory.close();
-    for (const run of this.#onOver.splice(0)) run();
+    for (const run of this.#onFinished.splice(0)) run();
   }
 
   /** How long the client waits; undefined: as long as it takes. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { CallAccount } from "../rpc/call-account.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import { headBytes } from "../rpc/head-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { DomainError } from "../base/domain-error.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { CallAccount } from "../rpc/call-account.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import { BUG, Code, RpcError, type Status } from "../rpc/status.ts";
@@ -58,7 +58,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     requireOpen(memory);
     const bytes = method.encode(response);
     memory.onEncoded(method, bytes.length);
-    memory.reserve(bytes.length * call.forms);
+    memory.reserve(bytes.length * call.copies);
     return encodedJson(method, bytes, call);
   });
 }
@@ -70,7 +70,7 @@ export function callStream(method: StreamMethod, exchange: JsonExchange, options
     const lines = new AnswerLines(method, exchange, call);
     const stream: StreamCall<unknown, unknown> = {
       requests: decoded(method, exchange, options),
-      taker: call,
+      consumer: call,
       send: (message) => lines.send(message),
       drained: () => lines.drained(),
       metadata: (key) => call.metadata(key),

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../base/call-memory.ts";
+import type { CallMemory } from "../memory/call-memory.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { JsonValues } from "./json-values.ts";
 

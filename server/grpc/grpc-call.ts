@@ -1,9 +1,9 @@
-import type { AnswerTaker } from "../base/answer-taker.ts";
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { isLent } from "../base/lent-buffer.ts";
 import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import type { CallAccount } from "../rpc/call-account.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext } from "../rpc/service.ts";
 import { BUG, Code, type Status } from "../rpc/status.ts";
@@ -30,8 +30,8 @@ export interface Calling {
 }
 
 /** What unary calls and streams have in common: who calls, until when, and how it ends. */
-export abstract class GrpcCall implements CallContext, AnswerTaker {
-  readonly forms = 1;
+export abstract class GrpcCall implements CallContext, ResponseConsumer {
+  readonly copies = 1;
   readonly memory: CallAccount;
   isCancelled = false;
   protected readonly caller: Caller;
@@ -44,7 +44,7 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
   #hasBegunAnswer = false;
   #isEnded = false;
   #isOver = false;
-  #onOver: (() => void)[] | undefined;
+  #onFinished: (() => void)[] | undefined;
 
   protected abstract readonly method: BoundMethod;
 
@@ -70,7 +70,7 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     else (this.#onCancelled ??= []).push(run);
   }
 
-  get taker(): AnswerTaker {
+  get consumer(): ResponseConsumer {
     return this;
   }
 
@@ -86,12 +86,12 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     return this.caller.session.waitingBytes > MAX_UNCOUNTED_BYTES;
   }
 
-  onOver(run: () => void): void {
+  onFinished(run: () => void): void {
     if (this.#isOver) run();
-    else (this.#onOver ??= []).push(run);
+    else (this.#onFinished ??= []).push(run);
   }
 
-  giveUp(): void {
+  abort(): void {
     const { session } = this.caller;
     session.streams.breakOff(this.stream, ErrorCode.CANCEL);
     session.flushSoon();
@@ -120,8 +120,8 @@ export abstract class GrpcCall implements CallContext, AnswerTaker {
     this.dropInput();
     // A call that is broken off stays in memory until its last answers have left.
     if (this.stream.waitingBytes === 0) this.memory.close();
-    const waiting = this.#onOver ?? [];
-    this.#onOver = undefined;
+    const waiting = this.#onFinished ?? [];
+    this.#onFinished = undefined;
     for (const run of waiting) run();
   }
 

@@ -1,7 +1,7 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { ClientGuard } from "../ports/client-guard.ts";
-import { UNARY_CALL_BYTES } from "../rpc/call-account.ts";
+import { UNARY_CALL_BYTES } from "../memory/limits.ts";
 import { headBytes } from "../rpc/head-bytes.ts";
 import { GrpcServer } from "./grpc-server.ts";
 import { oneAtATime, type AnswerInTurn } from "./one-at-a-time.ts";

@@ -4,7 +4,8 @@ import { Readable, Writable } from "node:stream";
 import { ErrorCode } from "../http2/error-code.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import { STREAM_BYTES, type CallAccount } from "../rpc/call-account.ts";
+import { STREAM_BYTES } from "../memory/limits.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** Bytes of an answer that may wait for the client before whoever writes it is told to wait. */

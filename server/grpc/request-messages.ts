@@ -1,4 +1,4 @@
-import type { CallMemory } from "../base/call-memory.ts";
+import type { CallMemory } from "../memory/call-memory.ts";
 import { messageOf } from "../base/message-of.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
 import { Code, RpcError } from "../rpc/status.ts";

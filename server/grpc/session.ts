@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import type { Streams } from "../http2/streams.ts";
-import type { CallAccount } from "../rpc/call-account.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** What handlers do with the streams of a connection. */

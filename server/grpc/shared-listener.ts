@@ -7,7 +7,8 @@ import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
 import { HandshakeRow } from "./handshake-row.ts";
 import { boundTo, type ListenTarget } from "./listen-target.ts";
-import { TLS_BYTES, type SocketAccounts } from "./socket-accounts.ts";
+import { TLS_BYTES } from "../memory/limits.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 import { socketBeneath } from "./socket-beneath.ts";
 
 const BACKLOG = 4096;

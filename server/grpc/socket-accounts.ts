@@ -1,25 +1,22 @@
 import type { Socket } from "node:net";
-import { CallAccount } from "../rpc/call-account.ts";
-import { ClientMemory, LOOK_MS } from "../rpc/client-memory.ts";
-import type { ConnectionAccount } from "../rpc/connection-account.ts";
+import { CallAccount } from "../memory/call-account.ts";
+import { ClientMemory } from "../memory/client-memory.ts";
+import type { ConnectionAccount } from "../memory/connection-account.ts";
+import { SOCKET_BYTES, TLS_BYTES } from "../memory/limits.ts";
 import { isSecure } from "../rpc/tls-peer.ts";
-import { every, type RunningTimer } from "../timers/after.ts";
+import { every } from "../timers/after.ts";
 import { sentBytes } from "./sent-bytes.ts";
 
-/** What an idle connection takes, as measured, and what TLS adds to that. */
-const SOCKET_BYTES = 8 * 1024;
-export const TLS_BYTES = 56 * 1024;
+const UNLIMITED = { responseBudgetBytes: Infinity, maxClientBytes: Infinity };
 
-/** Gives each client's socket its account in a member's memory for clients, for as long as it is open. */
+/** Keeps an account in `ClientMemory` for each open client socket. */
 export class SocketAccounts {
   readonly memory: ClientMemory;
   readonly #accounts = new Map<Socket, ConnectionAccount>();
-  /** The sockets of HTTP/1.1, with how much of their input has been passed on. */
+  /** The HTTP/1.1 sockets, and how much of their input has been parsed. */
   readonly #parsedBytes = new Map<Socket, number>();
-  /** Runs while there are sockets. */
-  #looks: RunningTimer | undefined;
 
-  constructor(memory = new ClientMemory({ roomBytes: Infinity, maxBytes: Infinity })) {
+  constructor(memory = new ClientMemory(UNLIMITED, { every, nextTurn: setImmediate })) {
     this.memory = memory;
   }
 
@@ -27,12 +24,12 @@ export class SocketAccounts {
     return this.#accounts.get(socket) ?? this.#open(socket);
   }
 
-  /** Counts what a connection takes by being open. */
+  /** Counts the fixed cost of an open connection. */
   countOpen(socket: Socket): void {
     this.of(socket).add(SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0), 0);
   }
 
-  /** Gives back all that is counted for a socket. */
+  /** Releases everything that is counted for a socket. */
   release(socket: Socket): void {
     const account = this.#accounts.get(socket);
     if (account) this.#close(socket, account);
@@ -42,20 +39,21 @@ export class SocketAccounts {
     return new CallAccount(this.memory, this.of(socket));
   }
 
-  /** Node's HTTP server does not tell what it buffers, so the socket's counters are read with each chunk and at each look. */
+  /** Node's HTTP server does not report what it buffers, so the socket's counters are read after each chunk and at each poll. */
   pollHttp1(socket: Socket): void {
     if (this.of(socket).isClosed) return;
     this.#parsedBytes.set(socket, 0);
     socket.on("data", () => this.onParsed(socket, 0));
   }
 
-  /** Up to so many more bytes of a polled socket have been dealt with, or are counted by a call. */
+  /** Records that up to `bytes` more of an HTTP/1.1 socket's input have been processed, or are counted by a call. */
   onParsed(socket: Socket, bytes: number): void {
     const before = this.#parsedBytes.get(socket);
     if (before === undefined) return;
     const parsedBytes = Math.min(socket.bytesRead, before + bytes);
     this.#parsedBytes.set(socket, parsedBytes);
-    this.#poll(socket, parsedBytes);
+    const unsentBytes = Math.min(socket.writableLength, this.memory.maxCountedBytes);
+    this.of(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
   }
 
   #open(socket: Socket): ConnectionAccount {
@@ -63,10 +61,10 @@ export class SocketAccounts {
       host: socket.remoteAddress ?? "",
       receivedBytes: () => socket.bytesRead,
       sentBytes: () => sentBytes(socket),
-      cut: () => void socket.destroy(),
+      refresh: () => this.onParsed(socket, 0),
+      close: () => void socket.destroy(),
     });
     this.#accounts.set(socket, account);
-    this.#looks ??= every(LOOK_MS, () => this.#look());
     if (socket.destroyed) this.#close(socket, account);
     else socket.once("close", () => this.#close(socket, account));
     return account;
@@ -76,18 +74,5 @@ export class SocketAccounts {
     this.memory.close(account);
     this.#accounts.delete(socket);
     this.#parsedBytes.delete(socket);
-    if (this.#accounts.size > 0) return;
-    this.#looks?.cancel();
-    this.#looks = undefined;
-  }
-
-  #look(): void {
-    for (const [socket, parsedBytes] of this.#parsedBytes) this.#poll(socket, parsedBytes);
-    this.memory.look();
-  }
-
-  #poll(socket: Socket, parsedBytes: number): void {
-    const unsentBytes = Math.min(socket.writableLength, this.memory.maxCountedBytes);
-    this.of(socket).setBuffered(unsentBytes, socket.bytesRead - parsedBytes);
   }
 }

@@ -1,6 +1,6 @@
 import { Fifo } from "../base/fifo.ts";
-import { STREAM_BYTES, requestBytes } from "../rpc/call-account.ts";
-import type { BoundMethod, StreamCall } from "../rpc/service.ts";
+import { STREAM_BYTES } from "../memory/limits.ts";
+import { requestBytes, type BoundMethod, type StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
 import type { RequestHandler } from "./request-handler.ts";

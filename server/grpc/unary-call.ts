@@ -1,6 +1,6 @@
-import { UNARY_CALL_BYTES, requestBytes } from "../rpc/call-account.ts";
+import { UNARY_CALL_BYTES } from "../memory/limits.ts";
 import { roomInTurn } from "../rpc/room-in-turn.ts";
-import type { BoundMethod, Decoding } from "../rpc/service.ts";
+import { requestBytes, type BoundMethod, type Decoding } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
 import { onlyMessage } from "./message-reader.ts";

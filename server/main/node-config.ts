@@ -1,16 +1,11 @@
 import type { Config } from "../config/config.ts";
 import { machineMemoryBytes } from "../host/machine-memory.ts";
+import { memoryLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { callersMs } from "./listeners/early-callers.ts";
 
 /** Decoded records kept in memory for reads. */
 const VALUE_CACHE_BYTES = 16 * 1024 * 1024;
-/** Large answers may take this part of the machine's memory together, */
-const ANSWER_ROOM_SHARE = 1 / 16;
-/** and no more than so much, */
-const MAX_ANSWER_ROOM_BYTES = 256 * 1024 * 1024;
-/** but for one, which may take this part. */
-const ANSWER_SHARE = 1 / 4;
 /** The log since the last snapshot may take this part, and so may what is kept of it for slow followers. */
 const LOG_SHARE = 1 / 16;
 /** Reading so many records takes a start more than a second. */
@@ -22,6 +17,7 @@ const DEFAULT_TOKEN_TTL_SECONDS = 300;
 /** The node's part of the configuration. */
 export function nodeConfig(config: Config): NodeConfig {
   const memoryBytes = machineMemoryBytes();
+  const { responseBudgetBytes, maxResponseBytes } = memoryLimits(memoryBytes);
   return {
     name: config.name,
     advertiseClientUrls: config.advertiseClientUrls.map((url) => url.text),
@@ -55,8 +51,8 @@ export function nodeConfig(config: Config): NodeConfig {
     corruptCheckMs: config.corruptCheckTimeMs > 0 ? config.corruptCheckTimeMs : undefined,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : undefined,
     valueCacheBytes: VALUE_CACHE_BYTES,
-    answerRoomBytes: Math.min(MAX_ANSWER_ROOM_BYTES, memoryBytes * ANSWER_ROOM_SHARE),
-    maxAnswerBytes: memoryBytes * ANSWER_SHARE,
+    responseBudgetBytes,
+    maxResponseBytes,
     savedIndexRecords: SAVED_INDEX_RECORDS,
     simpleTokenTtlMs: (config.authTokenTtlSeconds || DEFAULT_TOKEN_TTL_SECONDS) * 1000,
   };

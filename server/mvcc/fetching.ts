@@ -10,9 +10,6 @@ import type { RevisionKey } from "../backend/revision.ts";
 export type Fetching<T> = Generator<Needs, T, readonly Uint8Array[] | undefined>;
 export type Needs = readonly RevisionKey[] | number | undefined;
 
-/** Room for less is not asked for. */
-export const LEAST_CLAIM_BYTES = 64 * 1024;
-
 /** The records that memory holds. */
 export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;

@@ -1,13 +1,14 @@
 import { byteString } from "../base/byte-string.ts";
 import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds } from "../proto/revision-bounds.ts";
-import { LEAST_CLAIM_BYTES, type RecordCache } from "./fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import type { RecordCache } from "./fetching.ts";
 import { RangeAnswer } from "./range-answer.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /** Leaves room for header and counters below what would have to be claimed. */
-const MAX_RECORD_BYTES = LEAST_CLAIM_BYTES - 128;
+const MAX_RECORD_BYTES = SMALL_RESPONSE_BYTES - 128;
 
 /**
  * The commonest read, the small value that one key has now, from memory, without the ten generators that a range of any size passes through: they make

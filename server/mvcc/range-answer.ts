@@ -5,12 +5,12 @@ import type { Slices } from "../base/slices.ts";
 import {
   BATCH_BYTES,
   batchesOf,
-  LEAST_CLAIM_BYTES,
   recordsOf,
   type Fetching,
   type MemoryAllowance,
   type RecordCache,
 } from "./fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
 import { RECORD_BYTES, recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
@@ -122,7 +122,7 @@ export function* answerRange(
     const keys = yield* keysOf(batchesOf(cache, needs, allowance), frame.strip);
     return new RangeAnswer({ ...frame, strip: undefined }, keys);
   }
-  if (bytes >= LEAST_CLAIM_BYTES) yield bytes;
+  if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
   if (!frame.strip && !frame.arrange && (bytes > MAX_LENT_BYTES || wantsSheet(cache, needs))) {
     const sheet = new RecordSheet(TAG.kvs, needs);
     for (const batch of batchesOf(cache, needs, allowance)) yield* sheet.add(yield* batch);

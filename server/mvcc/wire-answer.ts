@@ -3,7 +3,8 @@ import { assert } from "../base/assert.ts";
 import { borrowBuffer } from "../base/lent-buffer.ts";
 import { atOnce, type Slices } from "../base/slices.ts";
 import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
-import { LEAST_CLAIM_BYTES, type Fetching } from "./fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import type { Fetching } from "./fetching.ts";
 
 /** Records written between two pauses. */
 const SLICE_RECORDS = 2000;
@@ -46,7 +47,7 @@ export abstract class WireAnswer {
     this.#wire = isInPlace ? this.inPlace() : undefined;
     if (this.#wire) return;
     const length = yield* this.measure();
-    if (length >= LEAST_CLAIM_BYTES) yield length;
+    if (length >= SMALL_RESPONSE_BYTES) yield length;
     this.#wire = yield* this.#write(length);
   }
 

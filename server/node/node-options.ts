@@ -56,10 +56,10 @@ export interface NodeConfig {
   /** How often the leader compares the hashes of finished compactions; undefined: never. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
-  /** What large answers may take together until their clients have taken them, */
-  readonly answerRoomBytes: number;
-  /** and what one may take. */
-  readonly maxAnswerBytes: number;
+  /** The memory that large responses may use together until they are sent. */
+  readonly responseBudgetBytes: number;
+  /** The memory that one response may use. */
+  readonly maxResponseBytes: number;
   /** Records after which the index of keys is saved in the store at the earliest. */
   readonly savedIndexRecords: number;
   /** How long a simple token is valid after its last use. */

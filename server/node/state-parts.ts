@@ -1,6 +1,6 @@
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import { AppliedIndex } from "../replica/applied-index.ts";
-import { AnswerRoom } from "../replica/answer-room.ts";
+import { ResponseBudget } from "../memory/response-budget.ts";
 import { Compactor } from "../replica/store/compactor.ts";
 import { Defragmenter } from "../replica/store/defragmenter.ts";
 import { Hashing } from "../replica/integrity/hashing.ts";
@@ -59,7 +59,7 @@ export function makeStateParts(
     applied,
     turns,
     flusher,
-    reader: new StoreReader(replica, pins, turns, new AnswerRoom(config, clock, logger)),
+    reader: new StoreReader(replica, pins, turns, new ResponseBudget(config, clock, logger)),
     watchers: new Watchers({ replica, flusher, pins, turns, clock, onFailure }),
     hashing,
     tallies,

@@ -1,4 +1,4 @@
-import type { AnswerTaker } from "../base/answer-taker.ts";
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { ChurnMap } from "../base/churn-map.ts";
 import { DomainError, type Fault } from "../base/domain-error.ts";
@@ -22,7 +22,7 @@ const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 export interface Asker {
   readonly isCancelled: boolean;
   /** Whoever its answer is for, if that is a client. */
-  readonly taker?: AnswerTaker | undefined;
+  readonly consumer?: ResponseConsumer | undefined;
   /** What it has asked for is done, and the answer waits for nothing. */
   readonly isDone?: boolean;
 }

@@ -1,6 +1,6 @@
 import { toBinary, type DescMessage, type DescMethod, type MessageShape } from "@bufbuild/protobuf";
 import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2";
-import type { AnswerTaker } from "../base/answer-taker.ts";
+import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Slices } from "../base/slices.ts";
@@ -17,8 +17,8 @@ export interface CallContext {
   readonly isCancelled: boolean;
   /** Runs once if the client cancels, its deadline passes or the connection is lost; at once if it already has. */
   onCancelled(run: () => void): void;
-  /** What the call's answer takes is held for; undefined: whatever it takes is bounded by itself. */
-  readonly taker?: AnswerTaker | undefined;
+  /** The call as the memory budgets see it. Undefined if the caller bounds the memory of its responses itself. */
+  readonly consumer?: ResponseConsumer | undefined;
 }
 
 /** A call that answers with any number of messages. */
@@ -78,6 +78,11 @@ export type BoundMethod = MethodCodec &
     | { readonly kind: "unary"; readonly handle: UnaryHandler<unknown, unknown> }
     | { readonly kind: "server_streaming" | "bidi_streaming"; readonly handle: StreamHandler<unknown, unknown> }
   );
+
+/** Estimates the memory of a decoded request. A few bytes on the wire can become many objects. */
+export function requestBytes({ input }: BoundMethod, wire: Uint8Array): number {
+  return outlineOf(input, wire).decodedBytes;
+}
 
 /** Codecs that replace the generated ones where the profile says so, by method path. */
 export interface CodecOverride {

@@ -144,7 +144,7 @@ async function observeOne(services: QueueServices, prefix: Uint8Array, { call, w
   const [present] = kvs;
   const tell = async (said: KeyValue, at: bigint): Promise<void> => {
     const response = create(LeaderResponseSchema, { header: headerOf(node, Number(at)), kv: said });
-    const memory = call.taker?.memory;
+    const memory = call.consumer?.memory;
     const bytes = said.key.length + said.value.length;
     if (memory?.hasRoom(bytes) === false) await memory.waitForRoom(bytes);
     if (memory?.isClosed === true) throw new DomainError("canceled");

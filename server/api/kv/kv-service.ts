@@ -118,15 +118,15 @@ async function observed<T>(answer: Promise<T>, observe: (isAnswered: boolean) =>
 function rangeNow(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
   // Also small answers wait for a client that does not take them.
-  const point = call.taker?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
+  const point = call.consumer?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
   return point ? completeHeader(node, point) : node.read(answerOf(node, request, call), call);
 }
 
-function* answerOf(node: Node, request: RangeRequest, { taker }: CallContext): Fetching<RangeResponse> {
+function* answerOf(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
   const { mvcc } = node.machine;
   const answer = completeHeader(node, yield* readRange(mvcc, mvcc, request));
   // JSON takes several times the size of the message, so over HTTP a response is counted with its copy.
-  yield* answer.encode(taker?.forms === 1);
+  yield* answer.encode(consumer?.copies === 1);
   return answer;
 }
 

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../base/call-memory.ts";
+import type { CallMemory } from "../../memory/call-memory.ts";
 import { copyBehind } from "../../mvcc/history-events.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
@@ -60,6 +60,6 @@ export class HeldRevisions {
 
   #answerFor(more: number): void {
     this.#bytes += more;
-    this.#memory?.hold(this.#bytes);
+    this.#memory?.setBacklog(this.#bytes);
   }
 }

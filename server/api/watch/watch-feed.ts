@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../base/call-memory.ts";
+import type { CallMemory } from "../../memory/call-memory.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -29,7 +29,7 @@ export class CallWatches {
 
   constructor(node: Node, call: CallContext) {
     this.#node = node;
-    this.#memory = call.taker?.memory;
+    this.#memory = call.consumer?.memory;
     call.onCancelled(() => {
       this.#isCancelled = true;
       this.#feed?.fail(new DomainError("canceled"));

@@ -119,7 +119,7 @@ export class WatchQueue {
     this.#options = options;
     this.#sender = new WatchSender(options);
     this.#pace = new WatchPace(options.node.clock);
-    this.#held = new HeldRevisions(options.call.taker?.memory);
+    this.#held = new HeldRevisions(options.call.consumer?.memory);
     this.#tallies = options.node.tallies.watches;
   }
 

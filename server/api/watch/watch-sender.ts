@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../base/call-memory.ts";
+import type { CallMemory } from "../../memory/call-memory.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
@@ -46,7 +46,7 @@ export class WatchSender {
 
   constructor(options: WatchSenderOptions) {
     this.#options = options;
-    this.#memory = options.call.taker?.memory;
+    this.#memory = options.call.consumer?.memory;
   }
 
   /** Whether this stream may hold more than it does. */

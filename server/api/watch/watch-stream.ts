@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../base/call-memory.ts";
+import type { CallMemory } from "../../memory/call-memory.ts";
 import { IdMap } from "../../base/id-map.ts";
 import { keyUnits, Pace } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
@@ -53,7 +53,7 @@ export class WatchStream {
 
   constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits) {
     this.#node = node;
-    this.#memory = call.taker?.memory;
+    this.#memory = call.consumer?.memory;
     this.#tallies = node.tallies.watches;
     this.#tallies.streams++;
     this.closed = new Promise((resolve, reject) => {

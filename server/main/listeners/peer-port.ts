@@ -10,10 +10,12 @@ import { guardRequests, type HttpAnswer } from "../../grpc/guarded-requests.ts";
 import { watchDeadlines } from "../../grpc/http-servers.ts";
 import { SharedListener, type ListenerTls } from "../../grpc/shared-listener.ts";
 import { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import { nodeClock } from "../../host/node-clock.ts";
 import { openFilesMax } from "../../host/open-files-max.ts";
+import { ClientMemory } from "../../memory/client-memory.ts";
+import { MAX_PEER_HANDSHAKE_BYTES } from "../../memory/limits.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { ClientMemory } from "../../rpc/client-memory.ts";
 import { sendError } from "../../transport/http-exchange.ts";
 import { senderUrls } from "../../transport/network-identity.ts";
 import { PEER_SERVER_OPTIONS } from "../../transport/peer-http.ts";
@@ -23,8 +25,6 @@ import { bindUrl, byAddress } from "./bind-url.ts";
 const MEMBERS_PATH = "/members";
 /** More URLs than the members of a cluster have. */
 const MAX_CALLERS = 32;
-/** For connections that have not said who they are: some 400 ordinary handshakes. */
-const MAX_STRANGERS_BYTES = 32 * 1024 * 1024;
 
 /**
  * Listens on the peer URLs. Like the client URLs they are bound early, and requests wait until the member knows its
@@ -36,7 +36,9 @@ export class PeerPort {
   readonly #logger: Logger;
   readonly #guard: ClientGuard;
   readonly #share: ConnectionShare;
-  readonly #strangers = new SocketAccounts(new ClientMemory({ roomBytes: Infinity, maxBytes: MAX_STRANGERS_BYTES }));
+  readonly #strangers = new SocketAccounts(
+    new ClientMemory({ responseBudgetBytes: Infinity, maxClientBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
+  );
   readonly #listeners: SharedListener[] = [];
   readonly #server = createServer(PEER_SERVER_OPTIONS);
   readonly #early: Parameters<RequestListener>[] = [];

@@ -1,4 +1,4 @@
-import type { AnswerTaker } from "../../base/answer-taker.ts";
+import type { ResponseConsumer } from "../../memory/response-consumer.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { FairQueue, type Origin } from "../../base/fair-queue.ts";
 
@@ -9,7 +9,7 @@ const MAX_PER_HOST = MAX_CLIENT_SNAPSHOTS - 1;
 const MAX_PER_CONNECTION = MAX_PER_HOST - 1;
 
 /** A client that wants a database. */
-export type SnapshotReader = Pick<AnswerTaker, "host" | "connection" | "onOver">;
+export type SnapshotReader = Pick<ResponseConsumer, "host" | "connection" | "onFinished">;
 
 interface Slot extends Origin {
   readonly begin: () => void;
@@ -32,7 +32,7 @@ export class SnapshotSlots {
       };
       const slot: Slot = { host: reader.host, connection: reader.connection, begin: () => resolve(giveBack) };
       this.#waiting.add(slot);
-      reader.onOver(() => {
+      reader.onFinished(() => {
         if (this.#waiting.delete(slot)) reject(new DomainError("canceled"));
       });
       this.#admit();

@@ -1,9 +1,10 @@
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { made, type Deferred } from "../../mvcc/deferred.ts";
-import { LEAST_CLAIM_BYTES, type Fetching, type Needs } from "../../mvcc/fetching.ts";
+import { SMALL_RESPONSE_BYTES } from "../../memory/limits.ts";
+import type { Fetching, Needs } from "../../mvcc/fetching.ts";
 import { rowKey, type RevisionKey } from "../../backend/revision.ts";
-import type { AnswerRoom } from "../answer-room.ts";
+import type { ResponseBudget } from "../../memory/response-budget.ts";
 import type { Pins } from "./pins.ts";
 import type { Asker } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
@@ -32,13 +33,13 @@ export class StoreReader {
   readonly #replica: Replica;
   readonly #pins: Pins;
   readonly #turns: Turns;
-  readonly #room: AnswerRoom;
+  readonly #budget: ResponseBudget;
 
-  constructor(replica: Replica, pins: Pins, turns: Turns, room: AnswerRoom) {
+  constructor(replica: Replica, pins: Pins, turns: Turns, budget: ResponseBudget) {
     this.#replica = replica;
     this.#pins = pins;
     this.#turns = turns;
-    this.#room = room;
+    this.#budget = budget;
   }
 
   /**
@@ -47,17 +48,17 @@ export class StoreReader {
    */
   run<T>(work: Fetching<T>, asker?: Asker): T | Promise<T> {
     // Small answers are many if nobody reads them.
-    const wait = asker?.taker?.isBehind === true ? this.makeRoom(asker, LEAST_CLAIM_BYTES) : undefined;
+    const wait = asker?.consumer?.isBehind === true ? this.makeRoom(asker, SMALL_RESPONSE_BYTES) : undefined;
     return wait ? wait.then(() => this.#begin(work, asker)) : this.#begin(work, asker);
   }
 
-  /** Claims memory for an answer: undefined, or resolves when it is there (`answer-room`). */
-  makeRoom({ taker, isDone }: Asker, bytes: number): Promise<void> | undefined {
-    if (!taker) return undefined;
-    if (isDone !== true) return this.#room.claim(taker, bytes);
-    this.#room.count(taker, bytes);
-    taker.memory?.owe(bytes);
-    return taker.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
+  /** Reserves memory for a response. Returns undefined if it is available immediately, and a promise otherwise. */
+  makeRoom({ consumer, isDone }: Asker, bytes: number): Promise<void> | undefined {
+    if (!consumer) return undefined;
+    if (isDone !== true) return this.#budget.reserve(consumer, bytes);
+    this.#budget.count(consumer, bytes);
+    consumer.memory?.keepUntilEncoded(bytes);
+    return consumer.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
   }
 
   #begin<T>(work: Fetching<T>, asker: Asker | undefined): T | Promise<T> {

@@ -235,8 +235,8 @@ export class SimulatedMember {
       corruptCheckMs: undefined,
       compactHashCheckMs: undefined,
       valueCacheBytes: 2000,
-      answerRoomBytes: 100_000,
-      maxAnswerBytes: 100_000_000,
+      responseBudgetBytes: 100_000,
+      maxResponseBytes: 100_000_000,
       simpleTokenTtlMs: 300_000,
     };
   }

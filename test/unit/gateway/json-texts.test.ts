@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
-import type { CallMemory } from "../../../server/base/call-memory.ts";
+import type { CallMemory } from "../../../server/memory/call-memory.ts";
 import { jsonTexts } from "../../../server/gateway/json-texts.ts";
 
 /** How many values there are, what stays counted after them, and how many turns of the event loop they took. */

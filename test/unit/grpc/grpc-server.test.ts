@@ -332,7 +332,7 @@ test.for(FORMS)("a client that pings too often is told to calm down, in grpc-go'
 
 test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %s", async (form) => {
   const accounts = new SocketAccounts();
-  const { totals } = accounts.memory;
+  const { ledger } = accounts.memory;
   let read = 0;
   const watch: Handlers["watch"] = async ({ requests }) => {
     for await (const _ of requests) read++;
@@ -347,14 +347,14 @@ test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %
   // The handler's loop still has one, and a small one may be a view on its buffer.
   watching.write(framed(new Uint8Array()));
   await expect.poll(() => read).toBe(11);
-  expect(Math.floor(totals.heldBytes / key.length)).toBe(1);
+  expect(Math.floor(ledger.heldBytes / key.length)).toBe(1);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
-  await expect.poll(() => totals.heldBytes).toBeGreaterThan(300_000);
+  await expect.poll(() => ledger.heldBytes).toBeGreaterThan(300_000);
   const unread = call(session, "/etcdserverpb.KV/Put").end(put({ key }));
-  await expect.poll(() => totals.answerBytes).toBeGreaterThan(200_000);
+  await expect.poll(() => ledger.responseBytes).toBeGreaterThan(200_000);
   for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
-  await expect.poll(() => [totals.heldBytes, totals.answerBytes]).toEqual([0, 0]);
+  await expect.poll(() => [ledger.heldBytes, ledger.responseBytes]).toEqual([0, 0]);
 });
 
 const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());

@@ -26,7 +26,7 @@ test("pipelined requests count against their connection until each of them is an
   for (const left of [2, 1, 0]) {
     await expect.poll(() => asked).toHaveLength(1);
     asked.pop()?.end();
-    await expect.poll(() => Math.floor(accounts.memory.totals.heldBytes / HEADER_BYTES)).toBe(left);
+    await expect.poll(() => Math.floor(accounts.memory.ledger.heldBytes / HEADER_BYTES)).toBe(left);
   }
 });
 

@@ -19,7 +19,7 @@ test("a client that takes nothing of a snapshot for 30 s is ended", async () => 
   const isStalled = Promise.withResolvers<void>();
   const call = {
     isCancelled: false,
-    taker: {},
+    consumer: {},
     send: () => false,
     drained: () => {
       isStalled.resolve();

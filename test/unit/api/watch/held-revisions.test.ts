@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { HeldRevisions } from "../../../../server/api/watch/held-revisions.ts";
-import type { CallMemory } from "../../../../server/base/call-memory.ts";
+import type { CallMemory } from "../../../../server/memory/call-memory.ts";
 import { rowKey } from "../../../../server/backend/revision.ts";
 import { atOnce } from "../../../../server/base/slices.ts";
 import { HistoryEvents } from "../../../../server/mvcc/history-events.ts";
@@ -14,7 +14,7 @@ test("a revision counts once, for as long as any stream holds it, and each copy 
   const copy = [...revision];
   const counted = [0, 0, 0];
   const [first, second, third] = counted.map(
-    (_, at) => new HeldRevisions({ hold: (all: number) => void (counted[at] = all) } as CallMemory),
+    (_, at) => new HeldRevisions({ setBacklog: (all: number) => void (counted[at] = all) } as CallMemory),
   ) as [HeldRevisions, HeldRevisions, HeldRevisions];
   for (const stream of [first, first, second]) stream.add(revision);
   third.add(copy);
@@ -51,7 +51,7 @@ function readByRanges(keys: number, ranges: number) {
 test("overlapping ranges that are read in one pass count their events once", () => {
   const counted = readByRanges(2000, 3).lists.map((events) => {
     let held = 0;
-    new HeldRevisions({ hold: (all: number) => void (held = all) } as CallMemory).add(events);
+    new HeldRevisions({ setBacklog: (all: number) => void (held = all) } as CallMemory).add(events);
     return held;
   });
   expect(counted).toEqual([2000 * 305, 0, 0]);

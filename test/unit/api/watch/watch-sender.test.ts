@@ -2,26 +2,27 @@ import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { WatchSender } from "../../../../server/api/watch/watch-sender.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
-import { CallAccount } from "../../../../server/rpc/call-account.ts";
-import { ClientMemory } from "../../../../server/rpc/client-memory.ts";
+import { CallAccount } from "../../../../server/memory/call-account.ts";
+import { ClientMemory } from "../../../../server/memory/client-memory.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 const responseOf = (bytes: number) =>
   create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });
 
 test("events count while they wait for room, shared ones once, and their streams take no more", async () => {
-  const memory = new ClientMemory({ roomBytes: 100_000, maxBytes: Infinity });
-  const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, cut: () => undefined });
+  const memory = new ClientMemory({ responseBudgetBytes: 100_000, maxClientBytes: Infinity }, new ManualClock());
+  const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
   account.setBuffered(100_000, 0);
   const shared = responseOf(1000);
   const sent = [shared, shared, responseOf(200)].map(async (response) => {
-    const call = { taker: { memory: new CallAccount(memory, account) }, send: () => true };
+    const call = { consumer: { memory: new CallAccount(memory, account) }, send: () => true };
     const sender = new WatchSender({ node: {} as never, call: call as never, fragmentBytes: Infinity });
     const sending = sender.send(response, 1000, undefined);
     expect(sender.hasRoom).toBe(false);
     await sending;
   });
-  expect(memory.totals.heldBytes).toBe(101_200);
+  expect(memory.ledger.heldBytes).toBe(101_200);
   account.setBuffered(0, 0);
   await Promise.all(sent);
-  expect(memory.totals.heldBytes).toBe(0);
+  expect(memory.ledger.heldBytes).toBe(0);
 });

@@ -36,7 +36,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const state = { isSynced: true, asked: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
   const memory = {
     keep: (more: number) => void (state.keptBytes += more),
-    hold: (all: number) => void (state.heldBytes = all),
+    setBacklog: (all: number) => void (state.heldBytes = all),
     hasRoom: () => true,
     reserve: () => undefined,
   };
@@ -71,7 +71,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const sent: WatchResponse[] = [];
   const reading = Promise.withResolvers<void>();
   const call = {
-    taker: { memory },
+    consumer: { memory },
     onCancelled: () => undefined,
     send: (response: WatchResponse) => sent.push(response) > watchers,
     drained: () => reading.promise,

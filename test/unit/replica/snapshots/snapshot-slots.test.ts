@@ -7,7 +7,7 @@ async function served(asks: Record<string, number>, givenBack: number): Promise<
   const slots = new SnapshotSlots();
   const turns: { name: string; giveBack: () => void }[] = [];
   for (const [name, count] of Object.entries(asks)) {
-    const reader = { host: name.charAt(0), connection: {}, onOver: () => {} };
+    const reader = { host: name.charAt(0), connection: {}, onFinished: () => {} };
     for (let i = 0; i < count; i++) void slots.take(reader).then((giveBack) => turns.push({ name, giveBack }));
   }
   await nextTurn();
@@ -27,6 +27,6 @@ test("hosts take turns, and so do the connections of each", async () => {
 });
 
 test("a reader that has left takes no slot", async () => {
-  const taking = new SnapshotSlots().take({ host: "a", connection: {}, onOver: (run) => run() });
+  const taking = new SnapshotSlots().take({ host: "a", connection: {}, onFinished: (run) => run() });
   await expect(taking).rejects.toMatchObject({ fault: "canceled" });
 });

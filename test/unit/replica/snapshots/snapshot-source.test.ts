@@ -16,7 +16,7 @@ import { TestMachine } from "../../../support/test-machine.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 let hosts = 0;
-const newReader = () => ({ host: String(hosts++), connection: {}, onOver: () => {} });
+const newReader = () => ({ host: String(hosts++), connection: {}, onFinished: () => {} });
 const wanted = (): boolean => true;
 
 async function bytesOf(taken: TakenSnapshot): Promise<Buffer> {

@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
-import { AnswerRoom } from "../../../../server/replica/answer-room.ts";
+import { ResponseBudget } from "../../../../server/memory/response-budget.ts";
 import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
 import { Turns } from "../../../../server/replica/turns.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-const ROOM = new AnswerRoom({ answerRoomBytes: 1000, maxAnswerBytes: 1000 }, new ManualClock());
+const ROOM = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());
 
 function setUp() {
   const unpin = vi.fn();
@@ -44,30 +44,30 @@ test("a read is given up with whoever asked for it, and pins nothing any more", 
 });
 
 /** A client that has taken its answer once it is given up. */
-function takerThat(isBehind: boolean) {
+function consumerThat(isBehind: boolean) {
   const over = Promise.withResolvers<void>();
-  const onOver = (run: () => void): void => void over.promise.then(run);
-  return { host: "a", connection: {}, forms: 1, isBehind, onOver, giveUp: over.resolve };
+  const onFinished = (run: () => void): void => void over.promise.then(run);
+  return { host: "a", connection: {}, copies: 1, isBehind, onFinished, abort: over.resolve };
 }
 
 test("a read for a client that is behind begins when there is room, whatever was compacted meanwhile; one that is done does not wait", async () => {
   const replica = { machine: { mvcc: { compactRevision: 0 } } };
-  const room = new AnswerRoom({ answerRoomBytes: 1000, maxAnswerBytes: 1e9 }, new ManualClock());
+  const room = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
   const reader = new StoreReader(
     replica as Replica,
     { pin: () => vi.fn() } as never,
     new Turns(new ManualClock()),
     room,
   );
-  const holder = takerThat(false);
-  void room.claim(holder, 1e6);
+  const holder = consumerThat(false);
+  void room.reserve(holder, 1e6);
   const seen: number[] = [];
   const read = (): Fetching<string> => slices(1, (at) => seen.push(at));
-  const waiting = reader.run(read(), { isCancelled: false, taker: takerThat(true) });
-  expect(await reader.run(read(), { isCancelled: false, taker: takerThat(true), isDone: true })).toBe("done");
+  const waiting = reader.run(read(), { isCancelled: false, consumer: consumerThat(true) });
+  expect(await reader.run(read(), { isCancelled: false, consumer: consumerThat(true), isDone: true })).toBe("done");
   expect(seen).toEqual([1]);
   replica.machine.mvcc.compactRevision = 7;
-  holder.giveUp();
+  holder.abort();
   expect(await waiting).toBe("done");
 });
 

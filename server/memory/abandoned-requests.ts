@@ -1,8 +1,8 @@
 /**
- * Requests whose clients have given up while their handlers still wait: for a leader, a login, the hasher. They are in no
- * connection's account any more, and cutting one would not free them. So a host that leaves too many behind is refused new ones.
+ * Counts the requests that clients have canceled while their handlers still wait, for example for a leader or for the password
+ * hasher. They belong to no connection, so closing one would not free them. Instead, a host that abandons too many is refused.
  */
-export class AbandonedWork {
+export class AbandonedRequests {
   readonly #maxBytes: number;
   readonly #byHost = new Map<string, number>();
   #bytes = 0;
@@ -11,7 +11,7 @@ export class AbandonedWork {
     this.#maxBytes = maxBytes;
   }
 
-  /** Negative when the work is over. */
+  /** `bytes` is negative when a handler has finished. */
   add(host: string, bytes: number): void {
     this.#bytes += bytes;
     const left = (this.#byHost.get(host) ?? 0) + bytes;
@@ -19,8 +19,8 @@ export class AbandonedWork {
     else this.#byHost.delete(host);
   }
 
-  /** Whether the limit is reached, and the host has at least an equal share in that. */
-  isTooMuchOf(host: string): boolean {
+  /** Whether the limit is exceeded and the host uses at least an equal share of it. */
+  isOverLimit(host: string): boolean {
     return this.#bytes > this.#maxBytes && (this.#byHost.get(host) ?? 0) >= this.#maxBytes / this.#byHost.size;
   }
 }

@@ -1,0 +1,153 @@
+import { assert } from "../base/assert.ts";
+import { DomainError } from "../base/domain-error.ts";
+import type { CallMemory } from "./call-memory.ts";
+import type { ClientMemory, WaitingCall } from "./client-memory.ts";
+import type { ConnectionAccount } from "./connection-account.ts";
+import { SMALL_RESPONSE_BYTES } from "./limits.ts";
+
+/** An RPC method. All calls of a method pass the same object. */
+interface Method {
+  readonly service: string;
+  readonly name: string;
+}
+
+/** The size of a response is known only after it is encoded, so the method's largest response so far serves as the estimate. */
+const largestResponses = new WeakMap<Method, number>();
+
+/** These responses never wait for memory. If the call timed out meanwhile, its client would hold a lock without knowing it. */
+const GRANTS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
+
+/** Tracks one call's part of its connection's account. The transport closes it when the call finishes. */
+export class CallAccount implements CallMemory {
+  readonly #memory: ClientMemory;
+  readonly #connection: ConnectionAccount;
+  #keptBytes = 0;
+  #unencodedBytes = 0;
+  #backlogBytes = 0;
+  #reservedBytes = 0;
+  #waiter: WaitingCall | undefined;
+  #isClosed = false;
+  #isHandled = false;
+  #abandonedBytes = 0;
+
+  constructor(memory: ClientMemory, connection: ConnectionAccount) {
+    this.#memory = memory;
+    this.#connection = connection;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.#connection.isClosed;
+  }
+
+  keep(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#keptBytes += bytes;
+    this.#connection.add(bytes, 0);
+  }
+
+  keepUntilEncoded(bytes: number): void {
+    const counted = Math.min(bytes, this.#memory.maxCountedBytes - this.#unencodedBytes);
+    this.#unencodedBytes += counted;
+    this.keep(counted);
+  }
+
+  setBacklog(bytes: number): void {
+    const more = Math.min(bytes, this.#memory.limits.maxClientBytes / 2) - this.#backlogBytes;
+    this.#backlogBytes += more;
+    this.keep(more);
+  }
+
+  hasRoom(bytes: number): boolean {
+    return !this.isClosed && this.#memory.hasRoom(this.#connection, bytes);
+  }
+
+  waitForRoom(bytes: number): Promise<void> {
+    assert(!this.#waiter, "a call builds one response at a time");
+    if (this.#isClosed) return Promise.resolve();
+    this.reserve(0);
+    return new Promise((resolve) => {
+      const admit = (): void => {
+        this.#waiter = undefined;
+        this.reserve(bytes);
+        resolve();
+      };
+      this.#waiter = { host: this.#connection.link.host, connection: this.#connection, bytes, admit };
+      this.#memory.enqueue(this.#waiter);
+    });
+  }
+
+  reserve(bytes: number): void {
+    if (this.#isClosed) return;
+    const counted = bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#memory.maxCountedBytes);
+    this.#connection.add(0, counted - this.#reservedBytes);
+    this.#reservedBytes = counted;
+  }
+
+  /**
+   * Returns what a unary call must wait for before its handler runs. Reads of keys encode their own responses, so they first
+   * reserve enough for a small one. A large one also waits in `ResponseBudget`.
+   */
+  roomToHandle(method: Method): Promise<void> | undefined {
+    return method.name === "Range" || method.name === "Txn" ? this.#reserveOrWait(SMALL_RESPONSE_BYTES) : undefined;
+  }
+
+  /** Runs a handler between `beginHandling` and `endHandling`, at the cost of one more promise. */
+  async handling<T>(handle: () => T | Promise<T>): Promise<T> {
+    this.beginHandling();
+    try {
+      return await handle();
+    } finally {
+      this.endHandling();
+    }
+  }
+
+  /** Marks the start of the handler. Throws if the call has finished, or if its host has abandoned too many requests. */
+  beginHandling(): void {
+    if (this.isClosed) throw new DomainError("canceled");
+    if (this.#memory.abandoned.isOverLimit(this.#connection.link.host)) throw new DomainError("too-many-requests");
+    this.#isHandled = true;
+  }
+
+  /** Marks that the handler has returned or thrown, and has released the request. */
+  endHandling(): void {
+    this.#isHandled = false;
+    if (this.#abandonedBytes > 0) this.#memory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
+    this.#abandonedBytes = 0;
+  }
+
+  /** Returns what a call outside the KV service must wait for before its response is encoded, if that may be large. */
+  roomToEncode(method: Method): Promise<void> | undefined {
+    const bytes = largestResponses.get(method);
+    return bytes === undefined || GRANTS.has(method.name) || method.service === "etcdserverpb.KV"
+      ? undefined
+      : this.#reserveOrWait(bytes);
+  }
+
+  /** Releases what was counted for a unary response. The transport counts the encoded bytes instead. */
+  onEncoded(method: Method, bytes: number): void {
+    if (bytes > SMALL_RESPONSE_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
+    if (this.#unencodedBytes > 0) this.keep(-this.#unencodedBytes);
+    this.#unencodedBytes = 0;
+    this.reserve(0);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    // Not `-bytes`: a negative zero would turn all the sums into floats, which V8 allocates.
+    this.#connection.add(0 - this.#keptBytes, 0 - this.#reservedBytes);
+    if (this.#isHandled) {
+      this.#abandonedBytes = this.#keptBytes;
+      this.#memory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
+    }
+    if (!this.#waiter) return;
+    this.#memory.waiting.delete(this.#waiter);
+    this.#waiter.admit();
+  }
+
+  #reserveOrWait(bytes: number): Promise<void> | undefined {
+    if (!this.hasRoom(bytes)) return this.waitForRoom(bytes);
+    this.reserve(bytes);
+    return undefined;
+  }
+}

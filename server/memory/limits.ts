@@ -1,0 +1,68 @@
+// The limits on the memory that a member holds for its clients. `response-budget` and `client-memory` enforce them.
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** The limits that depend on the size of the machine or container. */
+export interface MemoryLimits {
+  /** Further responses wait once responses use this much. */
+  readonly responseBudgetBytes: number;
+  /** A response that needs more than this is refused. */
+  readonly maxResponseBytes: number;
+  /** Connections are closed once responses, requests, calls and watchers together use more than this. */
+  readonly maxClientBytes: number;
+}
+
+/** Returns the limits for a member that may use `memoryBytes` in total. */
+export function memoryLimits(memoryBytes: number): MemoryLimits {
+  const responseBudgetBytes = Math.min(256 * MIB, memoryBytes / 16);
+  return {
+    responseBudgetBytes,
+    maxResponseBytes: memoryBytes / 4,
+    // The second term is for large machines, which may serve millions of watchers.
+    maxClientBytes: Math.max(4 * responseBudgetBytes, memoryBytes / 16),
+  };
+}
+
+/** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */
+export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
+
+/**
+ * The size of a small response. A read reserves nothing in `ResponseBudget` for a smaller one, and `ClientMemory` allows
+ * every connection this much, however many connections there are.
+ */
+export const SMALL_RESPONSE_BYTES = 64 * KIB;
+
+/** Estimates of what an open call uses in addition to its headers and messages. */
+export const UNARY_CALL_BYTES = 4 * KIB;
+export const STREAM_BYTES = 12 * KIB;
+/** What an idle connection uses, and what TLS adds to that. */
+export const SOCKET_BYTES = 8 * KIB;
+export const TLS_BYTES = 56 * KIB;
+
+/** How long a client may leave its responses unread while other responses wait for memory. */
+export const STALL_MS = 5000;
+
+// Limits of `ResponseBudget`.
+
+export const RESPONSE_POLL_MS = 500;
+/** A client gets this much time per byte of its response in addition to `STALL_MS`, which equals 10 MB/s. */
+export const STALL_MS_PER_BYTE = 1 / 10_000;
+/** How long a response may wait for memory. */
+export const MAX_WAIT_MS = 20_000;
+export const MAX_WAITERS_PER_HOST = 1000;
+
+// Limits of `ClientMemory`.
+
+export const CONNECTION_POLL_MS = 250;
+/** Replaces `STALL_MS` while the budget is full but no response waits. */
+export const UNCONTENDED_STALL_MS = 30_000;
+/** Fewer bytes do not count as progress, because pings also transfer some. */
+export const MIN_PROGRESS_BYTES = 4 * KIB;
+/** The bytes of a silent connection weigh up to this many times more than those of a busy one. */
+export const MAX_SILENCE_WEIGHT = 20;
+/** Evictions continue down to this fraction of `maxClientBytes`, so that the next byte does not cause another one. */
+export const EVICTION_TARGET = 7 / 8;
+/** How many waiting calls resume in one event-loop iteration, and how much they may reserve together. */
+export const MAX_ADMITTED_CALLS = 256;
+export const MAX_ADMITTED_BYTES = 16 * MIB;

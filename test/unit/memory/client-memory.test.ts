@@ -1,0 +1,140 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { beforeEach, expect, test, vi } from "vitest";
+import { CallAccount } from "../../../server/memory/call-account.ts";
+import { ClientMemory } from "../../../server/memory/client-memory.ts";
+import type { Timer } from "../../../server/ports/clock.ts";
+import type { BoundMethod } from "../../../server/rpc/service.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const MB = 1_000_000;
+let memory: ClientMemory;
+let clock: ManualClock;
+
+beforeEach(() => {
+  clock = new ManualClock();
+  clock.nowMs = 0;
+  memory = new ClientMemory({ responseBudgetBytes: 100 * MB, maxClientBytes: 400 * MB }, clock);
+});
+
+function connect(host: string, unsentBytes = 0, bytesPerSecond = 0) {
+  const state = { isEvicted: false };
+  const sentBytes = (): number => (clock.nowMs / 1000) * bytesPerSecond;
+  const close = (): void => void (state.isEvicted = true);
+  const account = memory.open({ host, receivedBytes: () => 0, sentBytes, close });
+  account.setBuffered(unsentBytes, 0);
+  return Object.assign(state, { account, call: () => new CallAccount(memory, account) });
+}
+
+function pass(seconds: number): void {
+  clock.advance(seconds * 1000);
+}
+
+test("a connection that fills the budget waits, and other hosts and connections keep their shares", () => {
+  const [greedy, neighbor, stranger] = [connect("a", 100 * MB), connect("a"), connect("b")];
+  expect([greedy, neighbor, stranger].map(({ call }) => call().hasRoom(MB))).toEqual([false, true, true]);
+  expect(stranger.call().hasRoom(51 * MB)).toBe(false);
+});
+
+test("as many calls resume as fit in the budget, and a finished call reserves nothing", async () => {
+  const { account, call } = connect("a", 100 * MB);
+  const calls = [call(), call(), call(), call()];
+  const resumed: number[] = [];
+  for (const [at, one] of calls.entries()) void one.waitForRoom(MB).then(() => resumed.push(at));
+  calls[1]?.close();
+  account.setBuffered(98 * MB, 0);
+  await nextTurn();
+  expect(resumed).toEqual([1, 0, 2]);
+});
+
+test("a client may stop reading as long as the budget is not full", () => {
+  const paused = connect("a", 99 * MB);
+  pass(3600);
+  expect(paused.isEvicted).toBe(false);
+});
+
+test.each([
+  [5, true],
+  [30, false],
+])(
+  "with a full budget, a stalled client is evicted after %i s, but a slow or small one is not",
+  (patience, isAwaited) => {
+    const [stalled, slow, modest] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
+    if (isAwaited) void slow.call().waitForRoom(MB);
+    pass(patience - 1);
+    expect(stalled.isEvicted).toBe(false);
+    pass(1);
+    expect([stalled.isEvicted, slow.isEvicted, modest.isEvicted]).toEqual([true, false, false]);
+  },
+);
+
+test("slow readers do not starve a response that is larger than a share", () => {
+  for (let i = 0; i < 1000; i++) connect("a", MB / 10, 2000);
+  void connect("a").call().waitForRoom(MB);
+  pass(1);
+  expect(memory.waiting.isEmpty).toBe(true);
+});
+
+test("above the limit, the host that uses the most loses connections, silent ones first", () => {
+  const [stranger, busy] = [connect("b"), connect("a", 0, MB)];
+  stranger.call().keep(100 * MB);
+  const silent = Array.from({ length: 299 }, () => connect("a"));
+  for (const { call } of silent) call().keep(MB);
+  pass(2);
+  busy.call().keep(2 * MB);
+  expect([stranger.isEvicted, busy.isEvicted, silent.filter(({ isEvicted }) => isEvicted).length]).toEqual([
+    false,
+    false,
+    51,
+  ]);
+});
+
+test("one huge response neither blocks nor closes its connection", () => {
+  const client = connect("a");
+  const huge = client.call();
+  huge.keepUntilEncoded(1000 * MB);
+  huge.reserve(1000 * MB);
+  expect([client.isEvicted, client.call().hasRoom(MB)]).toEqual([false, true]);
+});
+
+test.each([
+  ["v3lockpb.Lock", "Lock", MB, false],
+  ["etcdserverpb.Lease", "LeaseGrant", 30, false],
+  ["etcdserverpb.KV", "Put", 30, false],
+  ["etcdserverpb.KV", "Range", 30, true],
+  ["etcdserverpb.Auth", "RoleGet", MB, true],
+])("with a full budget, %s/%s with responses of %d bytes waits: %s", (service, name, bytes, waits) => {
+  const method = { service, name } as BoundMethod;
+  const call = connect("a", 100 * MB).call();
+  call.onEncoded(method, bytes);
+  expect((call.roomToHandle(method) ?? call.roomToEncode(method)) !== undefined).toBe(waits);
+});
+
+test("a host with too many abandoned requests is refused on every connection until they finish", () => {
+  const abandoned = Array.from({ length: 51 }, () => {
+    const { account, call } = connect("a");
+    const one = call();
+    one.keep(2 * MB);
+    one.beginHandling();
+    one.close();
+    memory.close(account);
+    return one;
+  });
+  expect(() => connect("a").call().beginHandling()).toThrow(expect.objectContaining({ fault: "too-many-requests" }));
+  expect(() => connect("b").call().beginHandling()).not.toThrow();
+  abandoned[0]?.endHandling();
+  expect(() => connect("a").call().beginHandling()).not.toThrow();
+});
+
+test("connections are polled while any is open, and the timer stops with the last one", () => {
+  let polls = 0;
+  const link = { host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh: () => void polls++, close: () => {} };
+  const every = vi.spyOn(clock, "every");
+  const [first, second] = [memory.open(link), memory.open(link)];
+  pass(1);
+  memory.close(first);
+  pass(1);
+  expect([polls, every.mock.calls.length]).toEqual([12, 1]);
+  const cancel = vi.spyOn(every.mock.results[0]?.value as Timer, "cancel");
+  memory.close(second);
+  expect(cancel).toHaveBeenCalledOnce();
+});
