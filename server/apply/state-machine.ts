@@ -39,35 +39,37 @@ import { checkTxn, choosePath, readTxn } from "./txn.ts";
 
 export interface StateMachineOptions {
   readonly memberId: NodeId;
-  /** 0 or less: no quota. */
+  /** The storage quota; 0 or less disables it. */
   readonly quotaBytes: number;
   readonly maxLearners: number;
   readonly minLeaseTtlSeconds: number;
   readonly valueCacheBytes: number;
   readonly persistLeaseCheckpoints: boolean;
   readonly compatibility?: Compatibility | undefined;
-  /** Counts on when another machine takes the place of this one. */
+  /** Passed in, so that the counters continue when a snapshot replaces this machine. */
   readonly tallies?: MvccTallies | undefined;
 }
 
-/** Which entry of the log it is. */
+/** The position of an entry in the Raft log. */
 export interface EntryPosition {
   readonly index: Index;
   readonly term: Term;
 }
 
 export interface ApplyOptions {
-  /** Monotonic, for lease expiry. */
+  /** Monotonic time, used for lease expiry. */
   readonly nowMs: number;
-  /** Somebody on this member waits for the answer. */
+  /** Whether a request on this member is waiting for the response. */
   readonly isWaiting: boolean;
 }
 
 /**
- * The replicated state and its only writer. Deterministic: the same entries make the same state on every member. An entry
- * is applied in two halves: what it changes is worked out, which may pause, ask for stored values, and fail; then it is
- * written, which cannot fail. Until it is whole nobody sees any of it. Rows go into the write buffer; values that only an
- * answer needs are fetched afterwards (`Outcome.response`).
+ * The replicated state and its only writer. It is deterministic: the same entries produce the same state on every
+ * member.
+ *
+ * An entry is applied in two phases. The first evaluates what it changes, and may yield, ask for stored values, or
+ * fail. The second writes the changes, and cannot fail. No reader sees any of the changes until all are written. Rows
+ * go to the write buffer. Values that only the response needs are fetched afterwards (`Outcome.response`).
  */
 export class StateMachine {
   readonly buffer = new WriteBuffer();
@@ -85,7 +87,7 @@ export class StateMachine {
   readonly #quota: Quota;
   readonly #apply: Apply;
   #position: EntryPosition = { index: 0, term: 0 };
-  /** What the store's row says; 0 without one. */
+  /** The database size that the store has recorded; 0 if it has none. */
   #writtenDbSize = 0;
 
   constructor(options: StateMachineOptions) {
@@ -108,17 +110,17 @@ export class StateMachine {
     this.#apply = this.#chain();
   }
 
-  /** The index of the last entry applied. */
+  /** The index of the last applied entry. */
   get consistentIndex(): Index {
     return this.#position.index;
   }
 
-  /** The term of the last entry applied. */
+  /** The term of the last applied entry. */
   get term(): Term {
     return this.#position.term;
   }
 
-  /** For a fresh machine, once, before the first entry: takes the rows of a store. */
+  /** Returns the loader that fills a new machine from a store's rows. Call it once, before the first entry. */
   loader(): StateLoader {
     assert(this.#position.index === 0, "only an empty machine is loaded");
     return new StateLoader(this, ({ index, term }, writtenDbSize) => {
@@ -128,9 +130,11 @@ export class StateMachine {
   }
 
   /**
-   * Applies one committed entry; without a request (an empty entry) only the position moves. Entries come in
-   * order, each once, the next one when this one is done. Hand the outcome's changes to `watchHub.notify`, with the
-   * outcome's revision. Throws an EntryFailure where a bug keeps it from being worked out: `passOver` it if all do.
+   * Applies one committed entry. An empty entry has no request and only advances the position. The caller must apply
+   * entries in order, once each, and one at a time, and pass the outcome's changes and revision to `watchHub.notify`.
+   *
+   * Throws an EntryFailure if a bug keeps the entry from being evaluated. Call `passOver` if the members agree to skip
+   * it.
    */
   *apply(entry: EntryPosition, request: InternalRaftRequest | undefined, options: ApplyOptions): Fetching<Outcome> {
     assert(entry.index > this.#position.index, "no entry is applied twice");
@@ -149,7 +153,7 @@ export class StateMachine {
     return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, facts, fault };
   }
 
-  /** Applies a committed configuration change; tell raft the effective one. */
+  /** Applies a committed configuration change. The caller must pass the outcome's effective change to Raft. */
   applyConfChange<Change extends ConfChange | ConfChangeV2>(entry: EntryPosition, change: Change): ConfOutcome<Change> {
     assert(entry.index > this.#position.index, "no entry is applied twice");
     const outcome = this.membership.apply(change);
@@ -157,7 +161,7 @@ export class StateMachine {
     return { index: entry.index, ...outcome };
   }
 
-  /** A txn of ranges only, which does not go through the log: all of it reads the state as it is now. */
+  /** Runs a read-only txn, which does not go through the log. All its ranges read at the current revision. */
   *readTxn(request: TxnRequest): Fetching<TxnResponse> {
     const { mvcc, lessor } = this;
     const context = { records: mvcc, lessor, pace: new Pace(), allowance: new RangeAllowance() };
@@ -168,17 +172,19 @@ export class StateMachine {
     return yield* readTxn(view, context, request, path);
   }
 
-  /** Whether the quota leaves room for a request, asked before it is proposed. */
+  /** Whether a request fits in the storage quota. Checked before the request is proposed. */
   quotaAllows(request: InternalRaftRequest): boolean {
     return this.#quota.hasRoomFor(operationOf(request));
   }
 
-  /** Gives free pages back: the size is that of what is in use. */
+  /** Accounts for a defragmentation: the database size drops to the size in use. */
   defragment(): void {
     this.sizes.defragment();
   }
 
-  /** All that was applied since the last call, as one atomic batch for the store: `buffer.flushed` when it is there. */
+  /**
+   * Turns everything applied since the last call into one atomic batch. Call `buffer.flushed` once the store has it.
+   */
   seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     this.#noteSize();
     return this.buffer.seal(position);
@@ -191,7 +197,7 @@ export class StateMachine {
     return guards.reduceRight<Apply>((next, guard) => guard(next), stateApplier(state));
   }
 
-  /** An entry that no member can work out changes nothing. */
+  /** Skips an entry that the members failed to apply. The entry is recorded as failed and changes no data. */
   passOver(entry: EntryPosition): Outcome {
     this.#position = entry;
     this.failedEntries.add(entry.index);
@@ -199,8 +205,9 @@ export class StateMachine {
   }
 
   /**
-   * The size survives a restart, also where rows alone would not tell it: free pages are not in them. It is written only then. Its row
-   * sorts before all records, so a file of LevelDB that holds it overlaps all older ones, and its compaction writes them all again.
+   * Persists the database size, so that it survives a restart. The size includes free pages, so the rows alone do not
+   * always give it, and it is written only when they do not. Its row sorts before all records. A LevelDB file that
+   * holds it therefore overlaps all older files, and compacting that file rewrites them all.
    */
   #noteSize(): void {
     const { dbSize, dbSizeInUse } = this.sizes;

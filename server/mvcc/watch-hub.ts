@@ -10,29 +10,31 @@ import { keyRange } from "./key-range.ts";
 import { passesFilter } from "./watch-target.ts";
 import type { WatchTarget } from "./watch-target.ts";
 
-/** Someone who wants the events of keys from now (or from a future revision) on. */
+/** A subscriber to the events of a key or range, from the next revision or a later one. */
 export interface Watcher extends WatchTarget {
-  /** Called with all its events of one revision, in order. The events are shared: never change them. */
+  /** Receives all matching events of one revision, in order. The events are shared and must not be modified. */
   deliver(events: readonly Event[], revision: Revision): void;
-  /** Instead of `deliver`, where a revision has more events for it than are handed over at once. */
+  /**
+   * Called instead of `deliver` if a revision has too many matching events. The watcher must read them from history.
+   */
   readLater(revision: Revision): void;
 }
 
-/** Events that a watcher is given in one turn of the event loop. Of a revision with more it reads them from history. */
+/** The most events that a watcher gets in one event-loop iteration. It reads a larger revision from history. */
 export const MAX_EVENTS_AT_ONCE = 1000;
-/** Events times watchers that are handed over in one turn: about a millisecond. */
+/** The most deliveries (events times watchers) in one event-loop iteration. They take about a millisecond. */
 const MAX_DELIVERIES_AT_ONCE = 10_000;
-/** Events that are handed over, or passed by, between two looks at the clock. */
+/** How many events are delivered or skipped between two readings of the clock. */
 const SLICE_WORK = 1000;
-/** Places in the lists of one revision, for all ranges together. Who wants more than one beyond that reads history. */
+/** Limits the total length of one revision's event lists. Beyond it, watchers with more than one event read history. */
 const MAX_LISTED = 1_000_000;
 
 type Group = Set<Watcher>;
 
 /**
- * Hands new events to the synced watchers that they concern. Watchers of one key are found by hash, those of a
- * range by an interval tree, and watchers of the same keys share one entry: thousands of them cost a put nothing
- * unless its key is theirs.
+ * Dispatches new events to the synced watchers that match them. Watchers of a single key are found in a hash map, and
+ * watchers of a range in an interval tree. Watchers of the same keys share one entry, so thousands of them add no cost
+ * to a put of another key.
  */
 export class WatchHub {
   readonly #byKey = new LargeMap<Group>();
@@ -40,7 +42,7 @@ export class WatchHub {
   #watcherCount = 0;
   #isNotifying = false;
 
-  /** A large revision is being handed over: its watchers have not seen it yet. */
+  /** Whether a large revision is being dispatched, so that some watchers have not seen it yet. */
   get isNotifying(): boolean {
     return this.#isNotifying;
   }
@@ -54,7 +56,7 @@ export class WatchHub {
     this.#watcherCount++;
   }
 
-  /** Whether it was there. */
+  /** Removes a watcher, and returns whether it was present. */
   remove(watcher: Watcher): boolean {
     const { from, to, isSingle } = keyRange(watcher.key, watcher.rangeEnd);
     const group = isSingle ? this.#byKey.get(from) : this.#byRange.get(from, to);
@@ -67,8 +69,8 @@ export class WatchHub {
   }
 
   /**
-   * All changes of one revision; call it once per revision, in order. Watchers may be added and removed
-   * meanwhile, but one that is removed may still be given these events.
+   * Dispatches all changes of one revision. Call it once per revision, in order. Watchers may be added and removed
+   * during the call, but a removed watcher may still receive these events.
    */
   notify(changes: readonly KeyChange[], revision: Revision): void {
     if (this.#watcherCount === 0 || changes.length === 0) return;
@@ -77,11 +79,14 @@ export class WatchHub {
     else atOnce(this.notifyInSlices(changes, revision));
   }
 
-  /** Whether handing these over takes longer than a turn of the event loop may: by their number, that of their watchers, or the length of their keys. */
+  /**
+   * Whether dispatching these changes would take too long for one event-loop iteration, given their number, the number
+   * of their watchers and the length of their keys.
+   */
   isMuch(changes: readonly KeyChange[]): boolean {
     if (this.#watcherCount === 0) return false;
     if (changes.length > MAX_EVENTS_AT_ONCE) return true;
-    // Most often there are too few watchers, whichever they concern.
+    // Common case: there are too few watchers to matter, even if all of them match.
     const units = changes.reduce((sum, { key }) => sum + keyUnits(key.length), 0);
     if (units * this.#watcherCount <= MAX_DELIVERIES_AT_ONCE) return false;
     let deliveries = 0;
@@ -91,7 +96,7 @@ export class WatchHub {
     });
   }
 
-  /** The same with pauses, for a revision of any size. No other revision may come meanwhile. */
+  /** Like `notify`, but yields between slices. No other revision may be dispatched until it is done. */
   *notifyInSlices(changes: readonly KeyChange[], revision: Revision): Slices<void> {
     this.#isNotifying = true;
     const wanted = new Map<Group, Event[] | "too many">();
@@ -116,7 +121,7 @@ export class WatchHub {
     }
     for (const [group, theirs] of wanted) {
       const chosen = theirs === "too many" ? undefined : new ChosenEvents(theirs);
-      // Without those who left during a pause; who came then has seen this revision.
+      // The group may change during a yield. Removed watchers are skipped, and new ones start after this revision.
       for (const watcher of group) {
         if (revision >= watcher.minRevision) handOver(watcher, chosen, revision);
         work += 1 + (chosen?.all.length ?? 0);
@@ -128,7 +133,7 @@ export class WatchHub {
     this.#isNotifying = false;
   }
 
-  /** What most writes bring: all its watchers are given the same array. */
+  /** The fast path for a revision with one change, which is the common case. All its watchers get the same array. */
   #notifyOfOne(change: KeyChange, revision: Revision): void {
     const watchers: Watcher[] = [];
     this.#groupsOf(change.name, (group) => {
@@ -166,7 +171,7 @@ function handOver(watcher: Watcher, chosen: ChosenEvents | undefined, revision: 
   if (theirs.length > 0) watcher.deliver(theirs, revision);
 }
 
-/** The events of watchers of the same keys: those who leave out the same are given the same array. */
+/** The events for the watchers of the same keys. Watchers with the same filters get the same array. */
 class ChosenEvents {
   readonly all: readonly Event[];
   #withoutPuts: readonly Event[] | undefined;

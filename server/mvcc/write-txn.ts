@@ -22,7 +22,7 @@ import type { TreeIndex } from "./tree-index.ts";
 import { TxnIndex } from "./txn-index.ts";
 import type { ValueCache } from "./value-cache.ts";
 
-/** Everything that a write touches. */
+/** The structures that a write transaction updates. */
 export interface WriteTargets {
   readonly index: TreeIndex;
   readonly buffer: WriteBuffer;
@@ -32,14 +32,17 @@ export interface WriteTargets {
   readonly tallies: MvccTallies;
 }
 
-/** A change that is worked out down to its bytes in the store. */
+/** A change together with the encoded record that the store will hold. */
 interface Change extends KeyChange {
   readonly record: Uint8Array;
 }
 
 const NO_VALUE = new Uint8Array();
 
-/** One request may delete a million keys, and the collector's pauses grow with what they take: no more is kept than has to be. */
+/**
+ * The deletion of one key. It keeps as few fields as possible, because one request may delete a million keys, and
+ * garbage collection pauses grow with their memory.
+ */
 class Deletion implements Change {
   readonly name: ByteString;
   readonly version: KeyVersion;
@@ -65,25 +68,29 @@ class Deletion implements Change {
   }
 }
 
-/** Changes written in one turn; more are written in slices of as many. Long keys count for several. */
+/**
+ * The most changes written without yielding, and the size of a slice if there are more. A long key counts as several.
+ */
 const SLICE_CHANGES = 1000;
-/** Keys of a range looked at between two pauses. */
+/** How many keys of a range are scanned in one slice. */
 const SLICE_KEYS = 1000;
 
 /**
- * The changes of one transaction: all have the same main revision, and count up the sub revision, puts and deletions
- * alike. They are worked out first, and reads through the transaction see them; nobody else does, and nothing has happened
- * if it fails there. `write` makes them so, and cannot fail.
+ * A write transaction on the MVCC store. Its changes share one main revision, and each put or deletion takes the next
+ * sub revision.
+ *
+ * The changes are staged first. Only reads through this transaction see them, so a failure at that stage has no effect.
+ * `write` then commits them, and cannot fail.
  */
 export class WriteTxn implements RangeView {
   readonly #targets: WriteTargets;
   readonly #view: RangeView;
   readonly #main: Revision;
   readonly #changes: Change[] = [];
-  /** Made for the first look after a change; holds the first `indexed` changes. */
+  /** The store's index plus the first `indexed` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
   #indexed = 0;
-  /** Of the keys of the first `printed` changes. */
+  /** Fingerprints of the keys of the first `printed` changes. */
   #prints: KeyPrints | undefined;
   #printed = 0;
   #operations = 0;
@@ -92,7 +99,7 @@ export class WriteTxn implements RangeView {
   #puts = 0;
   #deletes = 0;
 
-  /** `view`: the store as it is before. */
+  /** `view` shows the store as it is before the transaction. */
   constructor(targets: WriteTargets, view: RangeView) {
     this.#targets = targets;
     this.#view = view;
@@ -109,12 +116,12 @@ export class WriteTxn implements RangeView {
     return this.#index;
   }
 
-  /** In their order. */
+  /** The staged changes, in order. */
   get changes(): readonly KeyChange[] {
     return this.#changes;
   }
 
-  /** The revision that a read sees now: the new one as soon as something has changed. */
+  /** The revision that a read in this transaction sees: the new one as soon as there is a change. */
   get currentRevision(): Revision {
     return this.#changes.length === 0 ? this.#main - 1 : this.#main;
   }
@@ -131,7 +138,7 @@ export class WriteTxn implements RangeView {
     return this.#view.cleanedRevision;
   }
 
-  /** Ranges, puts and deletions so far. */
+  /** The number of ranges, puts and deletions so far. */
   get operations(): number {
     return this.#operations;
   }
@@ -141,7 +148,7 @@ export class WriteTxn implements RangeView {
     this.#view.noteRange();
   }
 
-  /** The record of a change of this transaction. */
+  /** The record of a change staged in this transaction; undefined for any other revision. */
   record({ main, sub }: RevisionKey): Uint8Array | undefined {
     return main === this.#main ? this.#changes[sub]?.record : undefined;
   }
@@ -170,7 +177,7 @@ export class WriteTxn implements RangeView {
     });
   }
 
-  /** The version that is deleted, if the key has a value. */
+  /** Stages the deletion of a key. Returns the deleted version, or undefined if the key does not exist. */
   deleteKey(key: Uint8Array, name = byteString(key)): KeyVersion | undefined {
     this.#operations++;
     this.#deletes++;
@@ -178,7 +185,7 @@ export class WriteTxn implements RangeView {
     return known?.isAlive ? this.#delete(name, known.newest()) : undefined;
   }
 
-  /** The versions that are deleted, in key order. */
+  /** Stages the deletion of a range. Returns the deleted versions in key order. */
   *deleteRange(range: KeyRange, pace: Pace): Slices<readonly KeyVersion[]> {
     if (range.isSingle) {
       const deleted = this.deleteKey(bytesOf(range.from), range.from);
@@ -187,7 +194,8 @@ export class WriteTxn implements RangeView {
     this.#operations++;
     this.#deletes++;
     const deleted: KeyVersion[] = [];
-    // As it is before: the scan never comes back to a key, and to look at each deletion again costs more than all the rest.
+    // Scan the index as it was before this deletion. The scan never returns to a key, and indexing each deletion would
+    // cost more than all the rest.
     const { index } = this;
     let rest: KeyRange | undefined = range;
     while (rest) {
@@ -202,7 +210,10 @@ export class WriteTxn implements RangeView {
     return deleted;
   }
 
-  /** The key as the transaction sees it. Few write a key twice: most need no index of their own for that. */
+  /**
+   * A key's history as this transaction sees it. Few transactions write a key twice, so fingerprints let most of them
+   * avoid building an index of their own.
+   */
   #known(key: Uint8Array, name: ByteString): KeyHistory | undefined {
     if (this.#changes.length === 0) return this.#targets.index.get(name);
     this.#prints ??= new KeyPrints();
@@ -212,8 +223,11 @@ export class WriteTxn implements RangeView {
   }
 
   /**
-   * Writes the changes. Many are written in slices: first into the index, where nobody looks for a revision that is not
-   * the current one yet, then to the leases, and at last, in one turn, to where they would be seen.
+   * Commits the staged changes. A large transaction is written in time slices, in an order that keeps it invisible
+   * until the end:
+   * 1. The index, because no reader looks for a revision beyond the current one.
+   * 2. The leases.
+   * 3. The write buffer, where readers can see the changes, in one event-loop iteration.
    */
   write(): Slices<void> | undefined {
     let units = 0;
