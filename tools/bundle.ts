@@ -46,8 +46,6 @@ const SERVER: Program = {
     "compiled-program": "server/host/v8/compiled-program",
     "json-thread-worker": "server/gateway/json-thread-worker",
     "password-hasher-worker": "server/host/credentials/password-hasher-worker",
-    "log-thread-worker": "server/main/log-thread-worker",
-    "connection-thread-worker": "server/main/connection-thread-worker",
   },
   external: /^(@grpc\/grpc-js|@peculiar\/x509|reflect-metadata)(\/|$)/,
   // Only of scripts does V8 give the bytecode that it has made while they ran.

@@ -51,7 +51,7 @@ const withEnv = (setting: string, command: readonly string[]): readonly string[]
 /** Everything in its long form, and every test that judges real time. */
 const verify: readonly Step[] = [
   ...ci,
-  { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "consensus-thread")) },
+  { name: "timed", command: withEnv("KVORUM_JUDGE_TIME=1", testFiles("test/timed/", "removals", "paused-leader")) },
   {
     name: "timed-unit",
     command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
@@ -65,8 +65,7 @@ const verify: readonly Step[] = [
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
   { name: "restart-loop", command: suite("restart-loop") },
   { name: "event-loop", command: suite("event-loop") },
-  { name: "heartbeats-thread", command: suite("heartbeats", "--thread") },
-  { name: "heartbeats", command: suite("heartbeats", "--late-ms", "120") },
+  { name: "heartbeats", command: suite("heartbeats") },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
   { name: "etcd-common-3.7", command: suite("conformance", "--suite", "common-3.7") },
   { name: "etcd-e2e-3.7", command: suite("conformance", "--suite", "e2e-3.7") },
@@ -76,10 +75,6 @@ const verify: readonly Step[] = [
   { name: "hang-ups", command: withEnv("KVORUM_HANG_UPS=all", testFiles("hang-ups")) },
   { name: "same-history", command: withEnv("KVORUM_HISTORY=all", testFiles("same-history")) },
   { name: "client-examples", command: withEnv("KVORUM_EXAMPLES=all", testFiles("client-package")) },
-  {
-    name: "connection-threads",
-    command: withEnv("KVORUM_TEST_FLAGS=--connection-threads=2", testFiles("test/integration/", "test/conformance/")),
-  },
   { name: "applications-1.34", command: withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")) },
   { name: "every-kubernetes", command: suite("every-kubernetes", "--all") },
   { name: "chart-upgrade", command: suite("chart-upgrade") },

@@ -38,8 +38,3 @@ export function handedOverAs(key: string): string {
   const segments = key.split("/").filter((segment) => segment !== "" && segment !== "." && segment !== "..");
   return segments.join("/") || SNAPSHOT;
 }
-
-/** What the keys of all backups of one cluster begin with. */
-export function clusterPrefix({ namespace, cluster, clusterUid }: Omit<BackupPlace, "backup">): string {
-  return `${namespace}/${cluster}/${clusterUid}/`;
-}

@@ -25,10 +25,3 @@ const fieldPattern = ({ value }: CronField): string => {
  * are upper case here; rules match them against the schedule in upper case.
  */
 export const CRON_PATTERN = `^(${CRON_FIELDS.map(fieldPattern).join(" +")}|${CRON_MACROS.map((name) => name.toUpperCase()).join("|")})$`;
-
-const FORM = new RegExp(CRON_PATTERN);
-
-/** Whether that is a schedule as far as its form goes; the API server refuses the others. */
-export function isCronSchedule(schedule: string): boolean {
-  return FORM.test(schedule.toUpperCase());
-}

@@ -45,8 +45,3 @@ export function needsPerson(reason: string): boolean {
 export function saysUnreadable(reason: string | undefined): boolean {
   return reason === "VolumeEmpty" || reason === "VolumeUnreadable" || reason === "VolumeUnreachable";
 }
-
-/** Whether a Job that fails with that reason has left the volume that it was to fill as it was. */
-export function saysUntouched(reason: string): boolean {
-  return Object.hasOwn(JOB_ERRORS, reason) && reason !== "Unexpected";
-}

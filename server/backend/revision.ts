@@ -55,11 +55,6 @@ export function markOf({ sub, isTombstone }: Pick<RevisionKey, "sub" | "isTombst
   return sub * 2 + (isTombstone ? 1 : 0);
 }
 
-/** The order of row keys: by main, then by sub. */
-export function compareRevisions(a: RevisionKey, b: RevisionKey): number {
-  return a.main - b.main || a.sub - b.sub;
-}
-
 function writeUint64(into: Uint8Array, position: number, value: number): void {
   const high = Math.floor(value / 0x100000000);
   into[position] = high >>> 24;

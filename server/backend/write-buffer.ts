@@ -93,11 +93,6 @@ export class WriteBuffer {
     return rows;
   }
 
-  /** The smallest main of a record held here. */
-  get firstRevision(): Revision | undefined {
-    return this.#sealed?.revisions.firstMain ?? this.#active.revisions.firstMain;
-  }
-
   /** Bytes of keys and values held, both generations. */
   get bytes(): number {
     return this.#active.bytes + (this.#sealed?.bytes ?? 0);
@@ -111,10 +106,6 @@ export class WriteBuffer {
   /** Nothing to write, neither active nor sealed (the position may still have moved). */
   get isEmpty(): boolean {
     return this.#active.isEmpty && this.#sealed === undefined;
-  }
-
-  get isSealed(): boolean {
-    return this.#sealed !== undefined;
   }
 
   /** Closes the active generation at once, and makes its one atomic batch. Only one may be under way: `flushed` first. */

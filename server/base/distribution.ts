@@ -12,13 +12,10 @@ export class Distribution {
   /** One for each bucket, one for what is above them, and the sum. */
   readonly #numbers: Float64Array;
 
-  /**
-   * Bounds are inclusive and ascend; what is above the last one counts, too. The numbers may lie in memory that another thread
-   * reads: `numbersFor` of them.
-   */
-  constructor(bounds: readonly number[], numbers: Float64Array = new Float64Array(numbersFor(bounds))) {
+  /** Bounds are inclusive and ascending. Values above the last bound are counted too. */
+  constructor(bounds: readonly number[]) {
     this.bounds = bounds;
-    this.#numbers = numbers;
+    this.#numbers = new Float64Array(bounds.length + 2);
   }
 
   observe(value: number): void {
@@ -42,9 +39,4 @@ export class Distribution {
     let total = 0;
     return this.bounds.map((_, at) => (total += this.#numbers[at] as number));
   }
-}
-
-/** How many numbers a distribution over these bounds takes. */
-export function numbersFor(bounds: readonly number[]): number {
-  return bounds.length + 2;
 }

@@ -11,11 +11,10 @@ import type { Logger } from "../ports/logger.ts";
 import { authParts } from "../main/auth-parts.ts";
 import { ClientHttp } from "../main/listeners/client-http.ts";
 import { ClientPort } from "../main/listeners/client-port.ts";
-import { startConnectionThreads } from "../main/connection-thread.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
 import { handleFailures } from "../main/fatal.ts";
-import { makeLogHome } from "../main/make-log-home.ts";
+import { PeerServer } from "../main/listeners/peer-server.ts";
 import { memberAnswer } from "../main/pod/member-endpoints.ts";
 import {
   healthUrlOf,
@@ -129,18 +128,18 @@ async function superviseMember(
     registerBugMetrics(guard, metrics);
     observeEventLoopDelay(metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, clientFiles, peer } = await tlsOf(config, logger);
+    const { clientServer, peer } = await tlsOf(config, logger);
     const peerTls = { ...peer, security: peerSecurity };
-    const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
+    const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
     const tracer = await tracerOf(config, logger);
-    await logHome.listen();
-    await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
+    await peerServer.listen();
+    await clientPort.listen(clientServer);
     if (healthUrl) await clientPort.listenForHealth(healthUrl);
     // Nobody is answered before the volume has been looked at: the operator acts on what it is told.
     const sources = memberHttpSources(() => run.standing, metrics, config.compatibility.version);
     const clientHttp = new ClientHttp({ config, logger, sources });
-    const ports = { clientPort, clientHttp, logHome, peerTls };
+    const ports = { clientPort, clientHttp, peerServer, peerTls };
     const run = await MemberRun.open({
       taker,
       config,
@@ -154,7 +153,7 @@ async function superviseMember(
       onStep,
     });
     clientPort.startHttp(clientHttp);
-    logHome.serve(
+    peerServer.serve(
       memberAnswer({
         etcdVersion: config.compatibility.version,
         identity: () => ({ ...identityAnswer(taker, run.standing), plainConnections: clientPort.plainConnections }),
@@ -165,7 +164,7 @@ async function superviseMember(
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await run.stop();
-      logHome.stop();
+      peerServer.stop();
       await tracer?.close();
       // A pod that was told to stop and did has not failed.
       process.exit(0);

@@ -106,7 +106,6 @@ function limits(settings: Settings) {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
     maxTxnOps: settings.get("max-txn-ops"),
     maxRequestBytes: settings.get("max-request-bytes"),
-    connectionThreads: settings.get("connection-threads"),
     maxConcurrentStreams: settings.get("max-concurrent-streams"),
     grpcKeepaliveMinTimeMs: settings.get("grpc-keepalive-min-time"),
     grpcKeepaliveIntervalMs: settings.get("grpc-keepalive-interval"),

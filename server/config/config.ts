@@ -77,8 +77,6 @@ export interface Config {
   readonly quotaBackendBytes: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
-  /** 0: connections stay in the thread of the replicated state. */
-  readonly connectionThreads: number;
   readonly maxConcurrentStreams: number;
   readonly grpcKeepaliveMinTimeMs: number;
   readonly grpcKeepaliveIntervalMs: number;

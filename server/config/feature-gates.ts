@@ -1,10 +1,13 @@
 import { parseBool } from "./go-value.ts";
+import type { OptionStatus } from "./option.ts";
 import { accepted, rejected } from "./parsed.ts";
 import type { Parsed } from "./parsed.ts";
 
 interface GateRow {
   readonly default: boolean;
   readonly stage: "alpha" | "beta";
+  /** The default is "works". */
+  readonly status?: OptionStatus;
   readonly help: string;
 }
 
@@ -18,7 +21,8 @@ export const FEATURE_GATES = {
   ConsensusThread: {
     default: false,
     stage: "alpha",
-    help: "Raft, the log and the peers get a thread of their own, which no request can hold up. Kvorum's own.",
+    status: "ignored",
+    help: "A separate thread for Raft. Kvorum runs Raft on its main thread. etcd does not have this gate.",
   },
   FastLeaseKeepAlive: {
     default: true,
@@ -58,7 +62,8 @@ export const FEATURE_GATES = {
   TxnModeWriteWithSharedBuffer: {
     default: true,
     stage: "beta",
-    help: "How bbolt serves reads within a write transaction. Without effect here.",
+    status: "ignored",
+    help: "How bbolt serves reads within a write transaction. Kvorum does not use bbolt.",
   },
 } as const satisfies Record<string, GateRow>;
 
@@ -70,6 +75,12 @@ export type FeatureGates = Readonly<Record<FeatureGate, boolean>>;
 
 /** The names of all gates. */
 export const FEATURE_GATE_NAMES = Object.keys(FEATURE_GATES) as readonly FeatureGate[];
+
+/** Whether the gate has an effect. */
+export function gateStatus(name: FeatureGate): OptionStatus {
+  const row: GateRow = FEATURE_GATES[name];
+  return row.status ?? "works";
+}
 
 /** Names under which all gates of a stage are opened at once. */
 export const WHOLE_STAGES = { AllAlpha: "alpha", AllBeta: "beta" } as const;

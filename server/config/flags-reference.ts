@@ -1,5 +1,5 @@
 import { variableOf } from "./environment.ts";
-import { FEATURE_GATES, FEATURE_GATE_NAMES } from "./feature-gates.ts";
+import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.ts";
 import { shownDefault } from "./help.ts";
 import { OPTION_GROUPS } from "./options.ts";
 import type { OptionGroup } from "./options.ts";
@@ -51,11 +51,11 @@ function row(option: Option): readonly string[] {
 function gatesSection(): string {
   const rows = FEATURE_GATE_NAMES.map((name) => {
     const gate = FEATURE_GATES[name];
-    return [`\`${name}\``, gate.stage, `\`${gate.default}\``, gate.help];
+    return [`\`${name}\``, gate.stage, `\`${gate.default}\``, gateStatus(name), gate.help];
   });
   const note =
     "`--feature-gates` also takes `AllAlpha` and `AllBeta`, which set every gate of their stage that is not named.\n";
-  return `## Feature gates\n\n${note}\n${table(["Gate", "Stage", "Default", "What it does"], rows)}`;
+  return `## Feature gates\n\n${note}\n${table(["Gate", "Stage", "Default", "Status", "What it does"], rows)}`;
 }
 
 /** Columns are padded, as the formatter would. */

@@ -1,4 +1,4 @@
-import { FEATURE_GATES, FEATURE_GATE_NAMES } from "./feature-gates.ts";
+import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.ts";
 import { OPTION_GROUPS } from "./options.ts";
 import type { Option } from "./option.ts";
 
@@ -45,6 +45,6 @@ function flagHelp(option: Option): string {
 function gateLines(): readonly string[] {
   return FEATURE_GATE_NAMES.map((name) => {
     const gate = FEATURE_GATES[name];
-    return `      ${name} (${gate.stage}, ${gate.default}): ${gate.help}`;
+    return `      ${name} (${gate.stage}, ${gate.default}): ${gate.help}${STATUS_NOTES[gateStatus(name)]}`;
   });
 }

@@ -235,7 +235,7 @@ export const MEMBER_OPTIONS = [
     name: "connection-threads",
     kind: "uint32",
     default: "0",
-    status: "works",
-    help: "Threads for TLS and HTTP/2 of the client URLs, at most 64. Experimental: slower on two cores, and not measured on more.",
+    status: "ignored",
+    help: "Number of threads for client connections. Kvorum serves all connections on its main thread.",
   },
 ] as const satisfies readonly Option[];

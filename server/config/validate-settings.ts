@@ -8,7 +8,6 @@ import { tlsVersion } from "./tls-version.ts";
 import { flawOfTracing } from "./tracing.ts";
 
 const ELECTION_TIMEOUT_MAX_MS = 50_000;
-const CONNECTION_THREADS_MAX = 64;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 const FORMS_WITH_SOCKETS = 'in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
 
@@ -22,7 +21,6 @@ export function invalidityOf(settings: Settings, { isFromFlags }: { isFromFlags:
     advertisedUrls,
     flawOfDiscovery,
     rhythm,
-    threads,
     flawOfTracing,
     ...ofFlags,
     gates,
@@ -81,13 +79,6 @@ function flawOfAddress(url: ServerUrl): string | undefined {
   const address = "host" in url ? url : splitHostPort(url.path);
   if (address === undefined) return "missing port in address";
   return address.host === "" ? `unexpected empty host (${url.text})` : undefined;
-}
-
-function threads(settings: Settings): string | undefined {
-  const count = settings.get("connection-threads");
-  return count > CONNECTION_THREADS_MAX
-    ? `--connection-threads must be at most ${CONNECTION_THREADS_MAX} (set to ${count})`
-    : undefined;
 }
 
 function rhythm(settings: Settings): string | undefined {

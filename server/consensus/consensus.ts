@@ -38,7 +38,6 @@ import { RemovalClaims } from "./removal-claims.ts";
 import { RollbackGuard } from "./rollback-guard.ts";
 import { SnapshotSending } from "./snapshot-sending.ts";
 import { StuckDisk } from "./stuck-disk.ts";
-import { StuckState } from "./stuck-state.ts";
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
@@ -69,7 +68,6 @@ export class Consensus implements Log {
   readonly #network: Network;
   readonly #leaving: LeavingLeader;
   readonly #stuckDisk: StuckDisk;
-  readonly #stuckState: StuckState;
   readonly #shortener: LogShortener;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
@@ -103,13 +101,6 @@ export class Consensus implements Log {
       electionTicks: options.electionTicks,
       onStuck: () => {
         if (this.#leaving.resign()) logger.warn("the disk has not written the log for an election timeout: hands over");
-      },
-    });
-    this.#stuckState = new StuckState({
-      electionTicks: options.electionTicks,
-      onStuck: () => {
-        if (this.#leaving.resign())
-          logger.warn("this member has applied and answered nothing for an election timeout: hands over");
       },
     });
     this.#shortener = new LogShortener({
@@ -238,7 +229,6 @@ export class Consensus implements Log {
     this.#electionHold.look();
     this.#rollback.look();
     this.#stuckDisk.tick();
-    this.#stuckState.tick(this.#options.client.beats);
     // A leader need not stand for election, and one that was removed may still be handing over.
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
     // Heartbeats that have waited for one long turn would wait for the next, too.

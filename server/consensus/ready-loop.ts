@@ -25,7 +25,7 @@ export interface ReadyLoopOptions {
   readonly log: MemoryStorage;
   readonly wal: Wal;
   readonly network: Network;
-  readonly client: Pick<LogClient, "onStatus" | "proposals" | "onCommitted" | "installSnapshot">;
+  readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
   readonly heartbeats?: HeartbeatPace | undefined;
   readonly stuckDisk?: StuckDisk | undefined;
   /** Whether this member knows who leads. */
@@ -147,8 +147,7 @@ export class ReadyLoop {
 
   /** Hands out one Ready: what may go at once goes at once, what is a promise waits for the disk. */
   #dispatch(ready: Ready): void {
-    const { raft, client, clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
-    client.onStatus?.(raft.basicStatus());
+    const { clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
     if (ready.softState) {
       this.#leader = ready.softState.leader;
       heartbeats?.reset();

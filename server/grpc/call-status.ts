@@ -9,7 +9,7 @@ const OK = frequentField("grpc-status", "0");
 /** What each answer begins with. */
 export const ANSWER_HEADERS: readonly HeaderField[] = frequentFields(headerField(":status", "200"), CONTENT_TYPE);
 /** What a call ends with that has gone well. */
-export const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
+const OK_TRAILERS: readonly HeaderField[] = frequentFields(OK);
 
 /** Characters of a status that are sent: it may quote a request, and clients take few kilobytes of trailers. */
 const MAX_MESSAGE_LENGTH = 4096;

@@ -164,7 +164,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     const length = bytes.length + (sharing?.shared.length ?? 0);
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
     options.onSent?.(this.method, length);
-    if (!session.givesBack || !isLent(bytes)) options.onGarbage?.(sharing?.madeBytes ?? length);
+    if (!isLent(bytes)) options.onGarbage?.(sharing?.madeBytes ?? length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
     this.#hasBegunAnswer = true;
     session.streams.send(this.stream, prefixOf(length));

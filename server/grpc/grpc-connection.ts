@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
 import { remoteOf } from "../ports/guard-socket.ts";
@@ -10,7 +11,6 @@ import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { Http2Session } from "./http2-session.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
-import type { SessionSocket } from "./session.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
@@ -27,7 +27,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   #isCommonNameKnown = false;
 
   constructor(
-    socket: SessionSocket,
+    socket: Socket,
     calls: CallTable,
     options: GrpcServerOptions,
     limits: ConnectionLimits,
@@ -39,8 +39,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     this.#calls = calls;
     const work = { name: `connection from ${remoteOf(socket)}`, fail: () => void socket.destroy() };
     this.guarded = (task) => options.guard.run(work, task);
-    const parts = { socket, limits, accounts, events: this, guarded: this.guarded };
-    this.session = socket.openSession?.<RequestHandler>(parts) ?? new Http2Session<RequestHandler>(parts);
+    this.session = new Http2Session<RequestHandler>({ socket, limits, accounts, events: this, guarded: this.guarded });
   }
 
   peerCommonName(): string | undefined {

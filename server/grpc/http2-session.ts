@@ -1,17 +1,18 @@
 import type { Socket } from "node:net";
 import { plainBytes } from "../base/bytes.ts";
 import { giveBack } from "../base/lent-buffer.ts";
-import { Connection } from "../http2/connection.ts";
+import { Connection, type ConnectionLimits } from "../http2/connection.ts";
+import type { RequestEvents } from "../http2/request-events.ts";
 import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
 import { after } from "../timers/after.ts";
 import { InputTurns, SHARE_MS, type InputOwner } from "./input-turns.ts";
-import type { Session, SessionParts } from "./session.ts";
+import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
-export const MAX_EVENTS_A_TURN = 64;
+const MAX_EVENTS_A_TURN = 64;
 /**
  * How long the answer to a ping may wait for that of a request. grpc-go pings after every answer, to size its windows:
  * answered at once, pings were half of all writes.
@@ -24,14 +25,22 @@ const LAST_ANSWER_MS = 30_000;
 
 const turns = new InputTurns();
 
+export interface SessionParts<Owner> {
+  readonly socket: Socket;
+  readonly limits: ConnectionLimits;
+  readonly events: RequestEvents<Owner>;
+  /** Runs a task as this client's work, regardless of what triggered it. */
+  readonly guarded: (task: () => void) => void;
+  readonly accounts: SocketAccounts;
+}
+
 /**
  * Joins an HTTP/2 connection to its socket. What all requests have to say in one turn of the event loop leaves in one write;
  * a socket that takes nothing more slows down whoever answers, and in the end the client itself.
  */
-export class Http2Session<Owner> implements Session<Owner>, InputOwner {
+export class Http2Session<Owner> implements InputOwner {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
-  readonly givesBack = true;
   isDear = false;
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
@@ -42,7 +51,6 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
   #isBehind = false;
   /** For its turn among all connections. */
   #isWaiting = false;
-  #isHeld = false;
   #isEnding = false;
 
   readonly #guarded: (task: () => void) => void;
@@ -64,22 +72,19 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
     this.flushSoon();
   }
 
+  /** Response bytes that wait for the client. */
   get waitingBytes(): number {
     return this.streams.sender.waitingBytes;
   }
 
-  /** While it is held, the client is read no further. */
-  hold(isHeld: boolean): void {
-    this.#isHeld = isHeld;
-    if (!isHeld && this.#isBehind) this.flushSoon();
-  }
-
+  /** Opens the account of a request that holds `bytes` at first. */
   openCall(bytes: number): CallAccount {
     const account = new CallAccount(this.#memory, this.#account);
     account.keep(bytes);
     return account;
   }
 
+  /** Call this after writing to `streams`. The output leaves at the end of this event-loop iteration. */
   flushSoon(): void {
     if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#count();
     if (this.#isFlushComing) return;
@@ -87,11 +92,13 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
     setImmediate(flush, this);
   }
 
+  /** Called once a second. */
   tick(): void {
     this.#connection.tick();
     if (this.#connection.hasOutput || this.#connection.isOver) this.flushSoon();
   }
 
+  /** Lets running requests finish and accepts no new ones. */
   drain(): void {
     this.#connection.drain();
     this.flushSoon();
@@ -121,7 +128,7 @@ export class Http2Session<Owner> implements Session<Owner>, InputOwner {
       this.#isWaiting = true;
       turns.wait(this);
     }
-    const isStopped = this.#isHeld || this.#isWaiting;
+    const isStopped = this.#isWaiting;
     const isBehind = isStopped || this.#readShare(nowMs);
     this.#count();
     if (isBehind !== this.#isBehind) {

@@ -1,5 +1,5 @@
 import type { Stream } from "../http2/stream.ts";
-import type { Session } from "./session.ts";
+import type { Http2Session } from "./http2-session.ts";
 
 /** Whoever answers one request. */
 export interface RequestHandler {
@@ -14,4 +14,4 @@ export interface RequestHandler {
 /** The stream of a request that has a handler. */
 export type HandledStream = Stream<RequestHandler>;
 /** A connection whose requests have handlers. */
-export type HandledSession = Session<RequestHandler>;
+export type HandledSession = Http2Session<RequestHandler>;

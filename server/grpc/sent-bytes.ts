@@ -6,9 +6,7 @@ interface WithHandle {
 }
 
 /** What the kernel has taken. A socket's public counters stand still until all of a write is done, however large it is. */
-export function sentBytes(socket: Socket & { readonly bytesSent?: number }): number {
-  // A stand-in for a socket in another thread is told.
-  if (socket.bytesSent !== undefined) return socket.bytesSent;
+export function sentBytes(socket: Socket): number {
   const { _handle: handle } = socketBeneath(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }

@@ -43,8 +43,6 @@ export interface Protocols {
 export interface ListenerOptions {
   /** With TLS, connections without it are taken, too: the first byte tells them apart. */
   readonly alsoPlain?: boolean;
-  /** Takes each connection before it is read. `admit` is given what stands for it from then on; false: there is no room. */
-  readonly handOver?: ((socket: Socket, admit: (standIn: Socket) => boolean) => void) | undefined;
 }
 
 /** One port for gRPC and plain HTTP, as etcd has it: the HTTP/2 preface tells them apart. */
@@ -56,28 +54,14 @@ export class SharedListener {
   readonly #arrivals = new TurnRow();
   #isStopped = false;
 
-  constructor(
-    protocols: Protocols,
-    tls: ListenerTls | undefined,
-    { alsoPlain = false, handOver }: ListenerOptions = {},
-  ) {
-    const admit = (socket: Socket): boolean => {
-      if (protocols.share?.take(socket) === false) return false;
+  constructor(protocols: Protocols, tls: ListenerTls | undefined, { alsoPlain = false }: ListenerOptions = {}) {
+    this.#server = createServer({ noDelay: true }, (socket) => {
+      if (protocols.share?.take(socket) === false) return void socket.destroy();
       this.#track(socket);
-      return true;
-    };
-    this.#server = createServer({ noDelay: true, pauseOnConnect: handOver !== undefined }, (socket) => {
-      if (handOver) return handOver(socket, admit);
-      if (!admit(socket)) return void socket.destroy();
       protocols.accounts?.countOpen(socket);
       if (!tls) guardSocket(protocols.guard, socket, () => this.#serve(socket, protocols, tls));
       else guardSocket(protocols.guard, socket, () => this.#secure(socket, protocols, tls, alsoPlain));
     });
-  }
-
-  /** Serves a connection that was accepted elsewhere. */
-  adopt(socket: Socket): void {
-    this.#server.emit("connection", socket);
   }
 
   /** Resolves once the port accepts connections; rejects with the system's error if it cannot be had. */

@@ -15,22 +15,15 @@ const nobody = new AsyncResource("ClientWork");
 /** The guard of this process. It also knows whose work an exception belongs to that nobody has caught. */
 export class ProcessGuard implements ClientGuard {
   readonly #logger: Logger;
-  readonly #onCounted: (() => void) | undefined;
   #bugs = 0;
 
-  constructor(logger: Logger, onCounted?: () => void) {
+  constructor(logger: Logger) {
     this.#logger = logger;
-    this.#onCounted = onCounted;
   }
 
   /** How many bugs have been met in the work of clients since the start. */
   get bugs(): number {
     return this.#bugs;
-  }
-
-  /** One of another thread, which has logged it. */
-  countBug(): void {
-    this.#bugs++;
   }
 
   run(work: ClientWork, task: () => void | Promise<void>): void {
@@ -68,7 +61,6 @@ export class ProcessGuard implements ClientGuard {
 
   #report(error: unknown, work: ClientWork | undefined): void {
     this.#bugs++;
-    this.#onCounted?.();
     this.#logger.error("a bug has ended the work for a client", {
       ...(work && { work: work.name }),
       error: messageOf(error),

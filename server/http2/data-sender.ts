@@ -13,7 +13,7 @@ import type { Stream } from "./stream.ts";
 const MAX_READY_BYTES = 128 * 1024;
 
 /** What a part takes besides its bytes while it waits. */
-export const PART_BYTES = 200;
+const PART_BYTES = 200;
 
 const NOTHING = new Uint8Array(0);
 

@@ -4,37 +4,19 @@ import { ProcessGuard } from "../host/process-guard.ts";
 import type { Logger } from "../ports/logger.ts";
 import { RemovedError } from "./removed-error.ts";
 
-/** Why a process ends, in plain values: it may have happened in another thread. */
-export interface Failure {
-  readonly text: string;
-  /** The text says all that a person needs. */
-  readonly isExplained: boolean;
-  readonly stack: string | undefined;
-  readonly cause: string;
-  readonly exitStatus: number;
-}
-
-/** What becomes of failures that are no outcomes. */
+/** The two ways to handle an unexpected failure. */
 export interface FailureHandling {
-  /** Ends the process: a disk that fails, a broken invariant of what members agree on (design decision 13). */
+  /** Exits the process, for example after a disk failure or a broken invariant of the replicated state. */
   readonly onFatal: (error: unknown) => void;
-  /** Ends the work for one client (design decision 18). */
+  /** Fails the work of one client and keeps the process running. */
   readonly guard: ProcessGuard;
 }
 
-/** What another thread than the process' first does about failures. */
-export interface ThreadFailures {
-  /** Does not return. */
-  readonly end: (failure: Failure) => void;
-  readonly onBug: () => void;
-}
-
-/** Takes charge of everything that fails unexpectedly in this thread, caught or not. */
-export function handleFailures(logger: Logger, thread?: ThreadFailures): FailureHandling {
-  const guard = new ProcessGuard(logger, thread?.onBug);
-  const end = thread?.end ?? endProcess(logger);
+/** Handles every unexpected failure in this process, caught or not. */
+export function handleFailures(logger: Logger): FailureHandling {
+  const guard = new ProcessGuard(logger);
   const onFatal = (error: unknown): void => {
-    end(failureOf(error));
+    exitWith(error, logger);
   };
   const endOrFail = (error: unknown): void => {
     if (!guard.endWorkOf(error)) onFatal(error);
@@ -44,24 +26,14 @@ export function handleFailures(logger: Logger, thread?: ThreadFailures): Failure
   return { onFatal, guard };
 }
 
-/** Says why, and ends the process. */
-export function endProcess(logger: Logger): (failure: Failure) => void {
-  return ({ text, isExplained, stack, cause, exitStatus }) => {
-    logger.error(isExplained ? text : "the server ends: a bug, or a system that cannot be trusted", {
-      error: text,
-      ...(!isExplained && stack !== undefined && { stack, cause }),
-    });
-    process.exit(exitStatus);
-  };
-}
-
-function failureOf(error: unknown): Failure {
-  return {
-    text: messageOf(error),
-    isExplained: error instanceof ExplainedError,
-    stack: error instanceof Error ? error.stack : undefined,
-    cause: messageOf(error instanceof Error ? error.cause : undefined),
-    // As etcd: a service manager that starts again what has failed leaves it alone.
-    exitStatus: error instanceof RemovedError ? 0 : 1,
-  };
+function exitWith(error: unknown, logger: Logger): void {
+  const text = messageOf(error);
+  if (error instanceof ExplainedError) logger.error(text, { error: text });
+  else {
+    const origin = error instanceof Error &&
+      error.stack !== undefined && { stack: error.stack, cause: messageOf(error.cause) };
+    logger.error("the server ends: a bug, or a system that cannot be trusted", { error: text, ...origin });
+  }
+  // Like etcd, a removed member exits with 0, so that a service manager does not restart it.
+  process.exit(error instanceof RemovedError ? 0 : 1);
 }

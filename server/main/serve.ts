@@ -11,8 +11,7 @@ import { refuseForeignData } from "../volume/data-survey.ts";
 import { authParts } from "./auth-parts.ts";
 import { ClientHttp } from "./listeners/client-http.ts";
 import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
-import { startConnectionThreads } from "./connection-thread.ts";
-import { makeLogHome } from "./make-log-home.ts";
+import { PeerServer } from "./listeners/peer-server.ts";
 import { handleFailures } from "./fatal.ts";
 import { callObservers, nodeHttpSources, nodeMethods } from "./node-services.ts";
 import { nodeIdentity } from "./node-identity.ts";
@@ -35,20 +34,20 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const metrics = prometheusMetrics();
     registerBugMetrics(guard, metrics);
     const clientPort = new ClientPort(config, logger, guard);
-    const { clientServer, clientFiles, peer: peerTls } = await tlsOf(config, logger);
-    const logHome = makeLogHome({ config, tls: peerTls, logger, guard, metrics, onFatal });
+    const { clientServer, peer: peerTls } = await tlsOf(config, logger);
+    const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal });
     const auth = await authParts(config, logger);
     const tracer = await tracerOf(config, logger);
     // Bound before the disk is touched: a used port must not leave half a data dir behind.
-    await logHome.listen();
-    await clientPort.listen(clientServer, startConnectionThreads(config, clientFiles, { logger, guard, onFatal }));
-    const node = await startMember({ config, logger, logHome, peerTls, onFatal });
+    await peerServer.listen();
+    await clientPort.listen(clientServer);
+    const node = await startMember({ config, logger, peerServer, peerTls, onFatal });
     onShutdownSignal(async (signal) => {
       logger.info("received signal; shutting down", { signal });
       await node.transferLeadershipAway();
       await clientPort.stop(STOP_GRACE_MS);
       await node.stop();
-      logHome.stop();
+      peerServer.stop();
       await tracer?.close();
     });
     observeNode(node, metrics, nodeIdentity(config));

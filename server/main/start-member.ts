@@ -26,7 +26,7 @@ import { peerCalls } from "../transport/peer-calls.ts";
 import { PeerClient } from "../transport/peer-client.ts";
 import { earlyCallers } from "./listeners/early-callers.ts";
 import { foundingConfig } from "./founding-config.ts";
-import type { LogHome } from "./log-home.ts";
+import type { PeerServer } from "./listeners/peer-server.ts";
 import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
 import { peerServerName, withServerName } from "./listeners/peer-server-name.ts";
@@ -39,7 +39,7 @@ const DIAL_MS = 1000;
 export interface MemberOptions {
   readonly config: Config;
   readonly logger: Logger;
-  readonly logHome: LogHome;
+  readonly peerServer: PeerServer;
   readonly peerTls: PeerTlsSettings;
   readonly onFatal: (error: unknown) => void;
   /** What whoever supervises the member adds; without it the flags say all there is. */
@@ -60,7 +60,7 @@ export interface Supervision {
 export async function startMember({
   config: given,
   logger,
-  logHome,
+  peerServer,
   peerTls,
   onFatal,
   supervision,
@@ -107,9 +107,9 @@ export async function startMember({
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeTakingPart: supervision?.beforeTakingPart,
       // Under the operator a permit says whether a cluster may be founded.
-      earlyCallers: supervision ? undefined : () => earlyCallers(config, logHome),
+      earlyCallers: supervision ? undefined : () => earlyCallers(config, peerServer),
       callsFrom: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
-      openLog: await logHome.prepare(settings, spare),
+      openLog: await peerServer.prepare(settings),
       onRemoved(advice) {
         logger.warn("server has been removed", { error: "the member has been permanently removed from the cluster" });
         if (supervision) supervision.onRemoved();

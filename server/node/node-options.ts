@@ -91,7 +91,7 @@ export interface NodeWorld {
    * can know of this member. If it rejects, the start has failed and nobody has heard of it.
    */
   readonly beforeTakingPart?: ((member: MemberIdentity) => Promise<void>) | undefined;
-  /** Begins the log of the member that was recovered: consensus, with its peers, in this thread or in another one. */
+  /** Starts consensus for the recovered member and connects it to its peers. */
   readonly openLog: (start: LogStart, parts: LogParts) => Log;
   /** A failed disk or a bug: ends the process. Must not return to the caller's turn. */
   readonly onFatal: (error: unknown) => void;

@@ -12,8 +12,6 @@ const SLICE_MS = 2;
 
 /** Metrics that can be scraped as Prometheus text. */
 export interface ScrapableMetrics extends Metrics {
-  /** Metrics that another thread of this process counts, as Prometheus text. */
-  include(text: () => Promise<string>): void;
   text(): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
@@ -24,22 +22,11 @@ export function prometheusMetrics(): ScrapableMetrics {
   collectFileDescriptors(registry);
   collectGoMetrics(registry);
   const scrapes = new ScrapeCounts(registry);
-  const included: (() => Promise<string>)[] = [];
-  const makeText = sharedWork(async () => {
-    const texts = await Promise.all([textInSlices(registry), ...included.map((text) => text())]);
-    return { contentType: registry.contentType, text: texts.join("") };
-  });
+  const makeText = sharedWork(async () => ({ contentType: registry.contentType, text: await textInSlices(registry) }));
   return {
     ...metricsOf(registry),
-    include: (text) => void included.push(text),
     text: () => scrapes.during(makeText),
   };
-}
-
-/** What a thread counts by itself; the process includes it in its own. */
-export function threadMetrics(): Metrics & { text(): Promise<string> } {
-  const registry = new Registry();
-  return { ...metricsOf(registry), text: () => registry.metrics() };
 }
 
 /** As `registry.metrics()`, with pauses: the first scrape runs cold code for 40 ms. */

@@ -44,10 +44,7 @@ export interface StoredPosition {
   readonly confState: ConfState;
 }
 
-/**
- * The replicated log as the state's side sees it: consensus, its disk and its peers. Nothing here waits for the state, and
- * the state waits for nothing here but answers, so that either may stand still for a while without the other.
- */
+/** The Raft log, with its WAL and its peers, as the replicated state sees it. The log never waits for the state. */
 export interface Log {
   readonly status: LogStatus;
   /** Proposals wait: they are taken (`LogClient.proposals`) when this turn of the event loop ends. */
@@ -101,10 +98,6 @@ export interface ProposalSource {
 
 /** The side of the replicated state, as the log sees it. */
 export interface LogClient {
-  /** Told whenever the log stands elsewhere, before anything leaves this member that says so. */
-  onStatus?(status: LogStatus): void;
-  /** Changes as long as the state's thread runs; undefined where the log shares it. */
-  readonly beats?: number;
   readonly proposals: ProposalSource;
   /** Entries to apply, in the log's order. */
   onCommitted(batch: ApplyBatch): void;
@@ -149,7 +142,7 @@ export interface PastRemoval {
   readonly advice: string;
 }
 
-/** What a log begins with: plain values, so that it may begin in another thread. */
+/** The settings and recovered state that a log starts with. */
 export interface LogStart {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;

@@ -36,18 +36,6 @@ export function writeSnapshot(writer: WireWriter, snapshot: Snapshot): void {
   writeMetadata(writer, snapshot.metadata);
 }
 
-/** The bytes of raftpb.Snapshot. */
-export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
-  const writer = new WireWriter(new Uint8Array(snapshotSize(snapshot)));
-  writeSnapshot(writer, snapshot);
-  return writer.buffer;
-}
-
-/** Reads raftpb.Snapshot. */
-export function decodeSnapshot(bytes: Uint8Array): Snapshot {
-  return readSnapshot(new WireReader(bytes));
-}
-
 /** Reads the rest of the input as raftpb.Snapshot. */
 export function readSnapshot(reader: WireReader): Snapshot {
   let data: Uint8Array | undefined;
@@ -74,18 +62,6 @@ function writeMetadata(writer: WireWriter, metadata: SnapshotMetadata): void {
   writer.varint(metadata.index);
   writer.byte(0x18);
   writer.varint(metadata.term);
-}
-
-/** The bytes of raftpb.SnapshotMetadata. */
-export function encodeSnapshotMetadata(metadata: SnapshotMetadata): Uint8Array {
-  const writer = new WireWriter(new Uint8Array(metadataSize(metadata)));
-  writeMetadata(writer, metadata);
-  return writer.buffer;
-}
-
-/** Reads raftpb.SnapshotMetadata. */
-export function decodeSnapshotMetadata(bytes: Uint8Array): SnapshotMetadata {
-  return readMetadata(new WireReader(bytes));
 }
 
 function readMetadata(reader: WireReader): SnapshotMetadata {

@@ -7,16 +7,13 @@ export interface TlsPeer {
   readonly commonName: string | undefined;
 }
 
-/** A stand-in for a socket in another thread says what was found there. */
-type ClientSocket = Socket & { readonly tlsPeer?: TlsPeer | undefined };
-
-export function isSecure(socket: ClientSocket): boolean {
-  return socket.tlsPeer !== undefined || socket instanceof TLSSocket;
+export function isSecure(socket: Socket): boolean {
+  return socket instanceof TLSSocket;
 }
 
 /** Undefined: the connection has no TLS. Reads the certificate each time. */
-export function tlsPeerOf(socket: ClientSocket): TlsPeer | undefined {
-  if (!(socket instanceof TLSSocket)) return socket.tlsPeer;
+export function tlsPeerOf(socket: Socket): TlsPeer | undefined {
+  if (!(socket instanceof TLSSocket)) return undefined;
   // An empty object without a certificate, and null once the socket is closed, whatever the types say.
   const certificate = socket.getPeerCertificate() as { subject?: { CN?: string | readonly string[] } } | null;
   if (!certificate?.subject) return { commonName: undefined };

@@ -43,17 +43,6 @@ export async function readWal(disk: Disk, folder: string, visit: (item: WalItem)
   return replaySegments(disk, folder, segments, (record, file, offset) => visit(decodeItem(record, file, offset)));
 }
 
-/** The markers of all valid snapshots: those no newer than the commit index, oldest first. */
-export async function readSnapshotMarkers(disk: Disk, folder: string): Promise<readonly WalSnapshot[]> {
-  const snapshots: WalSnapshot[] = [];
-  let commit = 0;
-  await readWal(disk, folder, (item) => {
-    if (item.kind === "snapshot") snapshots.push(item.snapshot);
-    else if (item.kind === "hard-state") commit = item.hardState.commit;
-  });
-  return snapshots.filter((snapshot) => snapshot.index <= commit);
-}
-
 /** All segments of the folder, oldest first; a WalError if there is none. */
 export async function existingSegments(disk: Disk, folder: string): Promise<readonly SegmentName[]> {
   const segments = segmentsAmong(await disk.list(folder));

@@ -78,12 +78,6 @@ interface Start {
   readonly crc: number;
 }
 
-/** A log that is open nowhere for the moment, in plain values: another thread goes on with it. */
-export interface WalHandover extends Omit<Start, "tail">, WalOptions {
-  readonly folder: string;
-  readonly offset: number;
-}
-
 const EMPTY_STATE: HardState = { term: 0, vote: 0n, commit: 0 };
 
 /** Whether the folder holds a log. */
@@ -192,31 +186,6 @@ export class Wal {
     const wal = new Wal(disk, folder, start, options);
     await wal.#preparer.discard();
     return { ...contents, wal };
-  }
-
-  /** Ends the work here, so that it goes on elsewhere by `takeOver`. Nothing may be appended any more. */
-  async handOver(): Promise<WalHandover> {
-    while (this.#running) await this.#running;
-    if (this.#failure) throw this.#failure.error;
-    this.#failure = { error: new WalError("the log was handed over", this.#folder) };
-    await this.#file.close();
-    await this.#preparer.discard();
-    return {
-      folder: this.#folder,
-      metadata: this.#metadata,
-      hardState: this.#hardState,
-      lastIndex: this.#lastIndex,
-      segments: this.#segments,
-      offset: this.#offset,
-      crc: this.#writer.crc,
-      segmentBytes: this.#segmentBytes,
-      keepReleasedSegments: this.#keepReleasedSegments,
-    };
-  }
-
-  static async takeOver(disk: Disk, { folder, offset, ...rest }: WalHandover): Promise<Wal> {
-    const file = await disk.open(join(folder, must(rest.segments.at(-1)).file), "existing");
-    return new Wal(disk, folder, { ...rest, tail: { file, offset } }, rest);
   }
 
   /**

@@ -15,22 +15,19 @@ export interface ServerBinary {
 export const SERVER_HELP =
   "kvorum (dist/bin/etcd, the default), source (Kvorum unbuilt, as 3.6), etcd (real 3.6), source-3.7, etcd-3.7, or a path";
 
-/** Flags for every Kvorum that is started, to run any test in another form: `KVORUM_TEST_FLAGS=--connection-threads=2`. */
-const MORE_FLAGS = process.env["KVORUM_TEST_FLAGS"]?.split(" ") ?? [];
-
 /** The server that a command line names. */
 export function serverBinary(name: string): ServerBinary {
   switch (name) {
     case "kvorum": {
       const built = join(repositoryRoot, "dist/bin/etcd");
       if (!existsSync(built)) throw new Error('dist/bin/etcd is missing: type "npm run build" first');
-      return { name: "kvorum", command: [built, ...MORE_FLAGS], isKvorum: true };
+      return { name: "kvorum", command: [built], isKvorum: true };
     }
     case "source":
       return asEtcd36(serverBinary("source-3.7"));
     case "source-3.7": {
       const main = join(repositoryRoot, "server/cli/etcd-main.ts");
-      return { name: "kvorum", command: [process.execPath, "--no-warnings", main, ...MORE_FLAGS], isKvorum: true };
+      return { name: "kvorum", command: [process.execPath, "--no-warnings", main], isKvorum: true };
     }
     case "etcd":
       return { name: "etcd", command: [join(etcdBinaries(), "etcd")], isKvorum: false };

@@ -17,12 +17,10 @@ import { SharedListener, type ListenerTls, type Protocols } from "../../grpc/sha
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { ConnectionThreads } from "../../relay/connection-threads.ts";
 import type { BoundMethod } from "../../rpc/service.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
 import { bindUrl, byAddress } from "./bind-url.ts";
 import { clientAccounts } from "../client-accounts.ts";
-import { logRejection } from "./client-rejections.ts";
 import { EarlyConnections } from "./early-connections.ts";
 
 /** etcd's grpc overhead on top of --max-request-bytes. */
@@ -85,7 +83,6 @@ export class ClientPort {
   readonly #early = new EarlyConnections();
   readonly #earlyProbes = new EarlyConnections();
   #plainConnections = 0;
-  #threads: ConnectionThreads | undefined;
   #grpc: GrpcServer | undefined;
   #http: HttpServers | undefined;
   #probes: HttpServers | undefined;
@@ -108,8 +105,7 @@ export class ClientPort {
   }
 
   /** Binds all of them; rejects with the URL that cannot be had. */
-  async listen(tls: ListenerTls | undefined, threads?: ConnectionThreads): Promise<void> {
-    this.#threads = threads;
+  async listen(tls: ListenerTls | undefined): Promise<void> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#config;
     const hasOwnHttp = listenClientHttpUrls.length > 0;
     await this.#bindAll(listenClientUrls, tls, { grpc: true, http: hasOwnHttp ? "none" : "all" });
@@ -229,11 +225,12 @@ export class ClientPort {
         else if (http === "none") socket.destroy();
         else this.#whenStarted(http, socket, () => this.#serveHttp(socket, http, "http2"));
       },
-      onRejected: logRejection(this.#logger),
+      onRejected: (error, remote) => {
+        this.#logger.warn("rejected connection on client endpoint", { "remote-addr": remote, error: error.message });
+      },
     };
     const listener = new SharedListener(protocols, security === "plain" ? undefined : tls, {
       alsoPlain: security === "both",
-      handOver: grpc && "host" in url ? this.#threads?.handOver(protocols, security) : undefined,
     });
     try {
       await bindUrl(listener, url);

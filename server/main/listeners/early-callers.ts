@@ -2,7 +2,7 @@ import type { Config } from "../../config/config.ts";
 import { isLoopback } from "../../config/member-local-address.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { pause } from "../../ports/pause.ts";
-import type { LogHome } from "../log-home.ts";
+import type { PeerServer } from "./peer-server.ts";
 
 /** Longer than peers wait between two attempts (`transport/dial-gate`): at a closed port, and through proxies or names that were gone. */
 const LOOPBACK_LISTEN_MS = 300;
@@ -11,10 +11,10 @@ const LISTEN_MS = 1200;
 /** Listens at the peer port until each running member that misses this one has called; resolves with their peer URLs. */
 export async function earlyCallers(
   config: Pick<Config, "initialAdvertisePeerUrls">,
-  logHome: Pick<LogHome, "callers">,
+  peerServer: Pick<PeerServer, "callers">,
 ): Promise<readonly string[]> {
   await pause(nodeClock, callersMs(config));
-  return logHome.callers();
+  return peerServer.callers();
 }
 
 /** How long after the peer port has opened each running member that misses this one has called. */

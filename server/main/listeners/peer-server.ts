@@ -3,18 +3,16 @@ import { hexId } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { Consensus } from "../../consensus/consensus.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
-import { nodeClock } from "../../host/node-clock.ts";
+import { memberClock, nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { LogParts } from "../../node/node-options.ts";
+import type { LogParts, NodeWorld } from "../../node/node-options.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Log, LogStart } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { peerHttpHandler, type PeerHandler } from "../../transport/peer-http.ts";
 import { PeerNetwork } from "../../transport/peer-network.ts";
 import { KnownLogs } from "../../volume/known-logs.ts";
-import type { LogHome, OpenLog, PeerSettings } from "../log-home.ts";
 import { memberPeerHandler } from "../pod/member-endpoints.ts";
 import { PeerPort } from "./peer-port.ts";
 import { withServerName } from "./peer-server-name.ts";
@@ -27,12 +25,24 @@ export interface PeerServerOptions {
   readonly logger: Logger;
   readonly guard: ClientGuard;
   readonly metrics: Metrics;
-  readonly clock: Clock;
   readonly onFatal: (error: unknown) => void;
 }
 
-/** The peer port and the log of this process, in the thread that it is made in. */
-export class PeerServer implements LogHome {
+/** How a member and its peers reach each other. */
+export interface PeerSettings {
+  readonly localPeerUrls: readonly string[];
+  readonly etcdVersion: string;
+  readonly electionTimeoutMs: number;
+  /** The source address of outgoing connections. If undefined, the system chooses. */
+  readonly localAddress: string | undefined;
+  /** The name that peer certificates must have instead of their host names. */
+  readonly serverName: string | undefined;
+  /** The directory in which the member records what it knows about its peers. */
+  readonly memberFolder: string;
+}
+
+/** Serves the peer URLs, and connects consensus to the peer network once the member has recovered its log. */
+export class PeerServer {
   readonly #options: PeerServerOptions;
   readonly #port: PeerPort;
   #isServed = false;
@@ -43,25 +53,30 @@ export class PeerServer implements LogHome {
     this.#port = new PeerPort(options.config, options.logger, options.guard);
   }
 
+  /** Binds the peer URLs. Rejects with the URL that cannot be bound. */
   listen(): Promise<void> {
     return this.#port.listen(peerServerTls(this.#options.tls, this.#options.logger));
   }
 
-  async callers(): Promise<readonly string[]> {
+  /** The peer URLs of the members that have connected since `listen` and wait for a response. */
+  callers(): readonly string[] {
     return this.#port.callers();
   }
 
+  /** Starts to answer the operator, and peers while there is no log. Without this call, requests wait for the log. */
   serve(answer: SmallAnswer): void {
     this.#start(
       memberPeerHandler(answer, () => (this.#serving?.network.isClosed === false ? this.#serving.raft : undefined)),
     );
   }
 
-  async prepare(settings: PeerSettings): Promise<OpenLog> {
+  /** Returns the function that starts consensus for the recovered member. */
+  async prepare(settings: PeerSettings): Promise<NodeWorld["openLog"]> {
     const logs = await KnownLogs.read(nodeDisk, settings.memberFolder, this.#options.logger);
     return (start, parts) => this.#open(start, parts, settings, logs);
   }
 
+  /** Closes all peer connections. */
   stop(): void {
     this.#port.stop();
   }
@@ -72,7 +87,8 @@ export class PeerServer implements LogHome {
   }
 
   #open(start: LogStart, parts: LogParts, settings: PeerSettings, logs: KnownLogs): Log {
-    const { clock, logger, metrics, onFatal: onFailure } = this.#options;
+    const { logger, metrics, onFatal: onFailure } = this.#options;
+    const clock = memberClock;
     const tls = withServerName(peerClientTls(this.#options.tls, logger), settings.serverName);
     return new Consensus({
       ...start,

@@ -9,7 +9,6 @@ import type { PeerTlsSettings } from "./peer-tls.ts";
 /** TLS on both ports; undefined where a port has none. */
 export interface MemberTls {
   readonly clientServer: ServerTls | undefined;
-  readonly clientFiles: TlsFiles | undefined;
   readonly peer: PeerTlsSettings;
 }
 
@@ -30,7 +29,6 @@ export async function tlsOf(config: Config, logger: Logger): Promise<MemberTls> 
   }
   return {
     clientServer: client && new ServerTls(client, logger),
-    clientFiles: client,
     peer: { files: peer, isVerified: !config.peerTls.autoTls, security: "as-urls-say" },
   };
 }

@@ -24,7 +24,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
 import { maxMessageBytes, type ClientPort } from "../listeners/client-port.ts";
-import type { LogHome } from "../log-home.ts";
+import type { PeerServer } from "../listeners/peer-server.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import type { Phase } from "./phase.ts";
 import { nodeIdentity } from "../node-identity.ts";
@@ -53,7 +53,7 @@ export interface MemberRunOptions {
   readonly logger: Logger;
   readonly metrics: ScrapableMetrics;
   readonly tracer: Tracer | undefined;
-  readonly logHome: LogHome;
+  readonly peerServer: PeerServer;
   readonly clientPort: ClientPort;
   readonly clientHttp: ClientHttp;
   readonly peerTls: PeerTlsSettings;
@@ -211,13 +211,13 @@ export class MemberRun {
   }
 
   #memberOptions(owner: OwnerFile): MemberOptions {
-    const { config, logger, logHome, peerTls, onFatal } = this.#options;
+    const { config, logger, peerServer, peerTls, onFatal } = this.#options;
     const startConfig = memberStartConfig(config, owner);
     assert(startConfig.ok, "the permit in an owner file could be used when it was taken");
     return {
       config: startConfig.value,
       logger,
-      logHome,
+      peerServer,
       peerTls,
       onFatal,
       supervision: {

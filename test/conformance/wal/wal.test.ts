@@ -1,11 +1,12 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { readSnapshotMarkers, readWal } from "../../../server/wal/wal-contents.ts";
+import { readWal } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
 import { run, startEtcd } from "../../support/etcd-binaries.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { asGoContents, type GoContents, writeSampleLog } from "../../support/wal-sample.ts";
+import { readSnapshotMarkers } from "../../support/wal-markers.ts";
 
 /** Both directions against etcd's own package, through test/conformance/wal-go, and against a running etcd. */
 const source = join(import.meta.dirname, "../wal-go");

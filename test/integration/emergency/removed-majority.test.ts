@@ -22,7 +22,7 @@ async function endAsRemoved(members: readonly ClusterMember[]): Promise<void> {
 }
 
 // A cluster that has just been founded would refuse a member for its first seconds.
-const FLAGS = ["--strict-reconfig-check=false", "--feature-gates=ConsensusThread=true"];
+const FLAGS = ["--strict-reconfig-check=false"];
 
 test("two of three that ended as removed and start first after a blackout elect nobody, unless a person deletes their marks", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags: FLAGS });

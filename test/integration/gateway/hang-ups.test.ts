@@ -30,14 +30,11 @@ function hangUp(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.end().once("close", () => resolve()));
 }
 
-describe.each([
-  ["in the member's thread", []],
-  ["in threads of their own", ["--connection-threads=1"]],
-])("with connections %s", (_, flags) => {
+describe("with a running member", () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
+    cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
     await cluster.start();
   });
 
@@ -99,23 +96,16 @@ describe.each([
   });
 });
 
-test.each([0, 1])(
-  "with %i connection threads, a probe that hangs up leaves no socket while the member waits for its cluster",
-  async (threads) => {
-    const cluster = await Cluster.create({
-      binary: serverBinary("source"),
-      size: 2,
-      flags: [`--connection-threads=${String(threads)}`],
-    });
-    onTestFinished(() => cluster.destroy());
-    const lonely = cluster.member(0);
-    lonely.start();
-    const probe = await waitUntil("its client port is open", async () => {
-      const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
-      await once(socket, "connect");
-      return socket.resume();
-    });
-    probe.write(VERSION);
-    await hangUp(probe);
-  },
-);
+test("a probe that hangs up leaves no socket while the member waits for its cluster", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2 });
+  onTestFinished(() => cluster.destroy());
+  const lonely = cluster.member(0);
+  lonely.start();
+  const probe = await waitUntil("its client port is open", async () => {
+    const socket = connect(Number(new URL(lonely.clientUrl).port), "127.0.0.1").on("error", () => undefined);
+    await once(socket, "connect");
+    return socket.resume();
+  });
+  probe.write(VERSION);
+  await hangUp(probe);
+});

@@ -11,8 +11,6 @@ export interface Circumstances {
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   readonly walSegmentBytes: number;
-  /** Whether log and state are in two threads. */
-  readonly hasThreads: boolean;
   readonly savedIndexRecords: number;
 }
 
@@ -28,7 +26,6 @@ export function drawCircumstances(random: Random): Circumstances {
     snapshotCount: draw([10, 25, 100]),
     snapshotCatchUpEntries: draw([0, 5, 20]),
     walSegmentBytes: draw([4096, 16_384, 65_536]),
-    hasThreads: draw([false, true]),
     savedIndexRecords: draw([5, 50, 500]),
   };
 }

@@ -1,4 +1,5 @@
 import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
+import { Consensus } from "../../../server/consensus/consensus.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { dataFolder } from "../../../server/volume/data-folder.ts";
@@ -10,7 +11,6 @@ import type { LogFields, Logger } from "../../../server/ports/logger.ts";
 import { SimulatedDisk } from "../../support/simulated-disk.ts";
 import type { Circumstances } from "./circumstances.ts";
 import { processDisk } from "./process-disk.ts";
-import { openDistantLog, openNearLog } from "./simulated-threads.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess, type ClockSkew } from "./simulated-process.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
@@ -177,9 +177,8 @@ export class SimulatedMember {
       clock: process,
       logger: this.#logger(process),
       callsFrom: () => network.calls(process, peerUrls),
-      openLog: (start, parts) => {
-        const open = this.#world.circumstances.hasThreads ? openDistantLog(process, random) : openNearLog;
-        return open({
+      openLog: (start, parts) =>
+        new Consensus({
           ...start,
           ...parts,
           random,
@@ -187,8 +186,7 @@ export class SimulatedMember {
           logger: this.#logger(process),
           connect: (handlers, peers) => network.connect({ process, handlers, peerUrls }, peers),
           onFailure,
-        });
-      },
+        }),
       onFatal: onFailure,
       onRemoved: () => {
         this.isGone = true;

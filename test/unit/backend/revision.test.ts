@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes } from "../../../server/base/bytes.ts";
-import { compareRevisions, decodeRevision, encodeRevision, rowKey } from "../../../server/backend/revision.ts";
+import { decodeRevision, encodeRevision, rowKey } from "../../../server/backend/revision.ts";
 
 const revision = fc.record({ main: fc.maxSafeNat(), sub: fc.maxSafeNat(), isTombstone: fc.boolean() });
 
@@ -11,7 +11,7 @@ test("revisions survive their row key, which sorts as they do", () => {
       const [rowA, rowB] = [a, b].map((r) => encodeRevision(r.main, r.sub, r.isTombstone));
       expect(decodeRevision(rowA!)).toEqual(a);
       expect(decodeRevision(rowKey(b), 1)).toEqual(b);
-      const order = Math.sign(compareRevisions(a, b));
+      const order = Math.sign(a.main - b.main || a.sub - b.sub);
       if (order !== 0) expect(Math.sign(compareBytes(rowA!, rowB!))).toBe(order);
     }),
   );

@@ -39,10 +39,9 @@ test("what is sealed is still read until it is flushed, and what comes later win
   expect(buffer.get("members", text("a"))).toEqual(text("2"));
   expect(buffer.get("members", text("b"))).toBe("deleted");
   expect(buffer.getRevision(2, 0)).toEqual(text("2/0"));
-  expect(buffer.firstRevision).toBe(2);
   buffer.flushed();
   expect(buffer.getRevision(2, 0)).toBeUndefined();
-  expect(buffer.firstRevision).toBe(3);
+  expect(buffer.getRevision(3, 0)).toEqual(text("3/0"));
   expect(buffer.get("members", text("b"))).toBe("deleted");
   expect(buffer.get("members", text("c"))).toBeUndefined();
 });

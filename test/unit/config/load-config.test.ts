@@ -199,6 +199,27 @@ describe("a configuration", () => {
   });
 });
 
+describe.each([
+  ["feature-gates", "ConsensusThread=true", "ConsensusThread=false", "feature gate ConsensusThread"],
+  ["connection-threads", "2", "0", "--connection-threads"],
+])("the ignored thread setting --%s=%s", (name, on, off, subject) => {
+  const variable = `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
+  const warningsBySource = (value: string) => [
+    warningsOf(`--name a --data-dir d --${name}=${value}`),
+    warningsOf("--name a --data-dir d", { env: { [variable]: value } }),
+    warningsOf("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\n${name}: ${value}\n` } }),
+  ];
+
+  test("logs one warning when a flag, the environment or a file switches it on", () => {
+    const one = [expect.stringContaining(`${subject} is accepted and has no effect`)];
+    expect(warningsBySource(on)).toEqual([one, one, one]);
+  });
+
+  test("logs nothing when it is switched off", () => {
+    expect(warningsBySource(off)).toEqual([[], [], []]);
+  });
+});
+
 describe("an old name", () => {
   test("sets what replaced it, with a warning", () => {
     expect(run("--experimental-watch-progress-notify-interval 5s").watchProgressNotifyIntervalMs).toBe(5000);

@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MessageChannel } from "node:worker_threads";
 import { gzipSync } from "node:zlib";
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -22,8 +21,6 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { ConnectionThreads } from "../../../server/relay/connection-threads.ts";
-import { relayConnections } from "../../../server/relay/relay-connections.ts";
 import { bindService, type BoundMethod, type CallContext, type StreamCall } from "../../../server/rpc/service.ts";
 import { strictGuard } from "../../support/strict-guard.ts";
 import { framed } from "./framed.ts";
@@ -68,26 +65,11 @@ interface TestServer {
   readonly session: ClientHttp2Session;
 }
 
-const FORMS = ["in one thread", "relayed"] as const;
-
-/** Both ends are in this thread, with a real channel between them. */
-function relay(): ConnectionThreads {
-  const { port1, port2 } = new MessageChannel();
-  relayConnections(port2, { guard: strictGuard, onRejected: never, tls: undefined });
-  onTestFinished(() => port1.close());
-  return new ConnectionThreads([port1]);
-}
-
 /** A server on a port of its own, and a client's connection to it. */
-async function start(
-  form: (typeof FORMS)[number],
-  handlers: Handlers,
-  options: Partial<GrpcServerOptions> = {},
-): Promise<TestServer> {
+async function start(handlers: Handlers, options: Partial<GrpcServerOptions> = {}): Promise<TestServer> {
   const server = new GrpcServer(methods(handlers), { ...LIMITS, ...options });
   const protocols = { guard: strictGuard, http1: never, http2: server.serve.bind(server), onRejected: () => undefined };
-  const handOver = form === "relayed" ? relay().handOver(protocols, "plain") : undefined;
-  const listener = new SharedListener(protocols, undefined, { handOver });
+  const listener = new SharedListener(protocols, undefined);
   await listener.listen({ host: "127.0.0.1", port: 0 });
   const session = connect(`http://127.0.0.1:${String(listener.port())}`);
   session.on("error", () => undefined);
@@ -144,25 +126,22 @@ function valueIn({ body }: Answer): Uint8Array {
   return Uint8Array.from(fromBinary(PutResponseSchema, body.subarray(5)).prevKv?.value ?? []);
 }
 
-test.for(FORMS)(
-  "a request of any length is put together, however it is cut, and its answer comes back whole: %s",
-  async (form) => {
-    const { session } = await start(form, {});
-    const value = Uint8Array.from({ length: 250_000 }, (_, i) => i * 7);
-    const large = await putOver(session, put({ value }));
-    expect(equalBytes(valueIn(large), value)).toBe(true);
-    const slow = call(session, "/etcdserverpb.KV/Put");
-    for (const byte of put({ value: Uint8Array.of(1, 2) })) {
-      slow.write(Uint8Array.of(byte));
-      await new Promise(setImmediate);
-    }
-    const answer = await answerOf(slow);
-    expect([answer.code, valueIn(answer)]).toEqual(["0", Uint8Array.of(1, 2)]);
-  },
-);
+test("a request of any length is put together, however it is cut, and its answer comes back whole", async () => {
+  const { session } = await start({});
+  const value = Uint8Array.from({ length: 250_000 }, (_, i) => i * 7);
+  const large = await putOver(session, put({ value }));
+  expect(equalBytes(valueIn(large), value)).toBe(true);
+  const slow = call(session, "/etcdserverpb.KV/Put");
+  for (const byte of put({ value: Uint8Array.of(1, 2) })) {
+    slow.write(Uint8Array.of(byte));
+    await new Promise(setImmediate);
+  }
+  const answer = await answerOf(slow);
+  expect([answer.code, valueIn(answer)]).toEqual(["0", Uint8Array.of(1, 2)]);
+});
 
-test.for(FORMS)("what is wrong with a request is said in grpc-go's words: %s", async (form) => {
-  const { session } = await start(form, {});
+test("what is wrong with a request is said in grpc-go's words", async () => {
+  const { session } = await start({});
   const packed = gzipSync(toBinary(PutRequestSchema, create(PutRequestSchema, { value: Uint8Array.of(5) })));
   const flagged = framed(packed);
   flagged[0] = 1;
@@ -198,26 +177,23 @@ test.each([
   expect(unknownMethodText(path, new Set(["a.Service"]))).toBe(text);
 });
 
-test.for(FORMS)(
-  "a client that says goodbye with calls under way is answered all of them, whatever reason it gives: %s",
-  async (form) => {
-    for (const code of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_INTERNAL_ERROR]) {
-      const release = Promise.withResolvers<void>();
-      const { session } = await start(form, { put: () => release.promise });
-      const early = putOver(session);
-      await new Promise(setImmediate);
-      const late = putOver(session);
-      session.goaway(code);
-      session.close();
-      setImmediate(release.resolve);
-      expect([(await early).code, (await late).code]).toEqual(["0", "0"]);
-    }
-  },
-);
+test("a client that says goodbye with calls under way is answered all of them, whatever reason it gives", async () => {
+  for (const code of [constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_INTERNAL_ERROR]) {
+    const release = Promise.withResolvers<void>();
+    const { session } = await start({ put: () => release.promise });
+    const early = putOver(session);
+    await new Promise(setImmediate);
+    const late = putOver(session);
+    session.goaway(code);
+    session.close();
+    setImmediate(release.resolve);
+    expect([(await early).code, (await late).code]).toEqual(["0", "0"]);
+  }
+});
 
-test.for(FORMS)("a server that stops waits for its calls, and for nobody who is gone: %s", async (form) => {
+test("a server that stops waits for its calls, and for nobody who is gone", async () => {
   const release = Promise.withResolvers<void>();
-  const { server, session } = await start(form, { put: () => release.promise });
+  const { server, session } = await start({ put: () => release.promise });
   const running = putOver(session);
   await new Promise((resolve) => session.ping(resolve));
   const stopped = server.stop(60_000);
@@ -225,62 +201,56 @@ test.for(FORMS)("a server that stops waits for its calls, and for nobody who is 
   release.resolve();
   expect((await running).code).toBe("0");
   await stopped;
-  const other = await start(form, { put: () => new Promise(() => undefined) });
+  const other = await start({ put: () => new Promise(() => undefined) });
   void putOver(other.session);
   await new Promise((resolve) => other.session.ping(resolve));
   other.session.destroy();
   await other.server.stop(60_000);
 });
 
-test.for(FORMS)(
-  "who cancels, or waits no longer than until its deadline, is told apart from who waits: %s",
-  async (form) => {
-    const calls: CallContext[] = [];
-    const { session } = await start(form, {
-      put: (context) => {
-        calls.push(context);
-        return new Promise((resolve) => context.onCancelled(resolve));
-      },
-    });
-    const expired = await putOver(session, put(), { "grpc-timeout": "20m" });
-    expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
-    // On a busy machine it has expired before it reached its handler.
-    const before = calls.length;
-    const cancelled = call(session, "/etcdserverpb.KV/Put", { "grpc-timeout": "1000H" });
-    cancelled.end(put());
-    await expect.poll(() => calls.length).toBe(before + 1);
-    expect(calls[before]?.isCancelled).toBe(false);
-    cancelled.close(constants.NGHTTP2_CANCEL);
-    await expect.poll(() => calls[before]?.isCancelled).toBe(true);
-  },
-);
+test("who cancels, or waits no longer than until its deadline, is told apart from who waits", async () => {
+  const calls: CallContext[] = [];
+  const { session } = await start({
+    put: (context) => {
+      calls.push(context);
+      return new Promise((resolve) => context.onCancelled(resolve));
+    },
+  });
+  const expired = await putOver(session, put(), { "grpc-timeout": "20m" });
+  expect([expired.code, expired.text]).toEqual(["4", "context deadline exceeded"]);
+  // On a busy machine it has expired before it reached its handler.
+  const before = calls.length;
+  const cancelled = call(session, "/etcdserverpb.KV/Put", { "grpc-timeout": "1000H" });
+  cancelled.end(put());
+  await expect.poll(() => calls.length).toBe(before + 1);
+  expect(calls[before]?.isCancelled).toBe(false);
+  cancelled.close(constants.NGHTTP2_CANCEL);
+  await expect.poll(() => calls[before]?.isCancelled).toBe(true);
+});
 
-test.for(FORMS)(
-  "a stream that its client does not read waits, and holds up nobody else on the connection: %s",
-  async (form) => {
-    let sent = 0;
-    const { session } = await start(form, {
-      watch: async (stream) => {
-        const large = create(WatchResponseSchema, { cancelReason: "x".repeat(50_000) });
-        for (; sent < 1000 && !stream.isCancelled; sent++) if (!stream.send(large)) await stream.drained();
-      },
-    });
-    const watch = call(session, "/etcdserverpb.Watch/Watch");
-    await once(watch, "response");
-    for (let i = 0; i < 20; i++) expect((await putOver(session)).code).toBe("0");
-    const held = sent;
-    expect(held).toBeLessThan(20);
-    let bytes = 0;
-    watch.on("data", (part: Buffer) => (bytes += part.length));
-    watch.end();
-    await once(watch, "end");
-    expect([sent, bytes > 50_000_000]).toEqual([1000, true]);
-  },
-);
+test("a stream that its client does not read waits, and holds up nobody else on the connection", async () => {
+  let sent = 0;
+  const { session } = await start({
+    watch: async (stream) => {
+      const large = create(WatchResponseSchema, { cancelReason: "x".repeat(50_000) });
+      for (; sent < 1000 && !stream.isCancelled; sent++) if (!stream.send(large)) await stream.drained();
+    },
+  });
+  const watch = call(session, "/etcdserverpb.Watch/Watch");
+  await once(watch, "response");
+  for (let i = 0; i < 20; i++) expect((await putOver(session)).code).toBe("0");
+  const held = sent;
+  expect(held).toBeLessThan(20);
+  let bytes = 0;
+  watch.on("data", (part: Buffer) => (bytes += part.length));
+  watch.end();
+  await once(watch, "end");
+  expect([sent, bytes > 50_000_000]).toEqual([1000, true]);
+});
 
-test.for(FORMS)("a stream that cannot be read any further is over for its handler, too: %s", async (form) => {
+test("a stream that cannot be read any further is over for its handler, too", async () => {
   const ended: boolean[] = [];
-  const { session } = await start(form, {
+  const { session } = await start({
     watch: async (stream) => {
       await new Promise<void>((resolve) => stream.onCancelled(resolve));
       ended.push(stream.isCancelled);
@@ -298,10 +268,10 @@ test.for(FORMS)("a stream that cannot be read any further is over for its handle
   await expect.poll(() => ended).toEqual([true, true, true]);
 });
 
-test.for(FORMS)("requests that nobody reads hold their client up, and are all read in the end: %s", async (form) => {
+test("requests that nobody reads hold their client up, and are all read in the end", async () => {
   const release = Promise.withResolvers<void>();
   let read = 0;
-  const { session } = await start(form, {
+  const { session } = await start({
     watch: async (stream) => {
       await release.promise;
       for await (const request of stream.requests) read += request.requestUnion.case === "createRequest" ? 1 : 0;
@@ -319,8 +289,8 @@ test.for(FORMS)("requests that nobody reads hold their client up, and are all re
   expect(read).toBe(500);
 });
 
-test.for(FORMS)("a client that pings too often is told to calm down, in grpc-go's words: %s", async (form) => {
-  const { session } = await start(form, {}, { minPingIntervalMs: 1000 });
+test("a client that pings too often is told to calm down, in grpc-go's words", async () => {
+  const { session } = await start({}, { minPingIntervalMs: 1000 });
   const goaway = new Promise<readonly [code: number, text: string]>((resolve) => {
     session.on("goaway", (code, _last, data) => resolve([code, Buffer.from(data ?? []).toString()]));
   });
@@ -330,14 +300,14 @@ test.for(FORMS)("a client that pings too often is told to calm down, in grpc-go'
   await closed;
 });
 
-test.for(FORMS)("what calls hold is counted while they hold it, and no longer: %s", async (form) => {
+test("what calls hold is counted while they hold it, and no longer", async () => {
   const accounts = new SocketAccounts();
   const { ledger } = accounts.memory;
   let read = 0;
   const watch: Handlers["watch"] = async ({ requests }) => {
     for await (const _ of requests) read++;
   };
-  const { session } = await start(form, { watch }, { accounts });
+  const { session } = await start({ watch }, { accounts });
   const key = new Uint8Array(200_000);
   await answerOf(call(session, "/etcdserverpb.KV/Put").end(put({ key })));
   const watching = call(session, "/etcdserverpb.Watch/Watch");
@@ -362,7 +332,7 @@ const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await re
 test.each(["KV/Put", "Watch/Watch"])(
   "messages that still wait when a call of %s has been answered are dropped",
   async (name) => {
-    const { session } = await start("in one thread", { watch: readOneRequest });
+    const { session } = await start({ watch: readOneRequest });
     const packed = framed(gzipSync(new Uint8Array()));
     packed[0] = 1;
     vi.mocked(unpack).mockClear();

@@ -2,9 +2,8 @@ import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
-import { Http2Session, PING_PATIENCE_MS } from "../../../server/grpc/http2-session.ts";
+import { Http2Session, PING_PATIENCE_MS, type SessionParts } from "../../../server/grpc/http2-session.ts";
 import { SHARE_MS, TURN_MS } from "../../../server/grpc/input-turns.ts";
-import type { SessionParts } from "../../../server/grpc/session.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
 

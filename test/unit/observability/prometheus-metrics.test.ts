@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { prometheusMetrics, threadMetrics } from "../../../server/observability/prometheus-metrics.ts";
+import { prometheusMetrics } from "../../../server/observability/prometheus-metrics.ts";
 
 const linesOf = async (metrics: ReturnType<typeof prometheusMetrics>) => (await metrics.text()).text.split("\n");
 
@@ -35,14 +35,4 @@ test("what asks for Go's names finds them", async () => {
   expect(lines).toContain(`go_info{version="node ${process.version}"} 1`);
   const allocated = lines.find((line) => line.startsWith("go_memstats_heap_alloc_bytes "));
   expect(Number(allocated?.split(" ")[1])).toBeGreaterThan(1_000_000);
-});
-
-test("what another thread counts is among the metrics of the process", async () => {
-  const metrics = prometheusMetrics();
-  const thread = threadMetrics();
-  thread.counter("sent_total", "Sent.").add(3);
-  metrics.include(() => thread.text());
-  const lines = await linesOf(metrics);
-  expect(lines).toContain("sent_total 3");
-  expect(lines.filter((line) => line.startsWith("# TYPE process_cpu_seconds_total"))).toHaveLength(1);
 });

@@ -3,11 +3,10 @@ import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import {
   decodeConfState,
-  decodeSnapshot,
-  decodeSnapshotMetadata,
   encodeConfState,
-  encodeSnapshot,
-  encodeSnapshotMetadata,
+  readSnapshot,
+  snapshotSize,
+  writeSnapshot,
 } from "../../../server/proto/raft-codec-snapshot.ts";
 import {
   decodeEntry,
@@ -17,6 +16,7 @@ import {
   encodeHardState,
   encodeMessage,
 } from "../../../server/proto/raft-codec.ts";
+import { WireReader, WireWriter } from "../../../server/proto/wire.ts";
 import { MessageType } from "../../../server/proto/raft-message.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 import { goldenHex, goldenPath } from "../../support/golden.ts";
@@ -75,17 +75,18 @@ test("the fields of a recorded snapshot are where they belong", () => {
   expect(snapshot?.data).toHaveLength(9860);
 });
 
+function encodeSnapshot(snapshot: Parameters<typeof snapshotSize>[0]): Uint8Array {
+  const writer = new WireWriter(new Uint8Array(snapshotSize(snapshot)));
+  writeSnapshot(writer, snapshot);
+  return writer.buffer;
+}
+
 test("every value survives its bytes", () => {
   check(anyEntry, encodeEntry, decodeEntry);
   check(anyMessage, encodeMessage, decodeMessage);
   check(anyHardState, encodeHardState, decodeHardState);
-  check(anySnapshot, encodeSnapshot, decodeSnapshot);
+  check(anySnapshot, encodeSnapshot, (bytes) => readSnapshot(new WireReader(bytes)));
   check(anyConfState, encodeConfState, decodeConfState);
-  check(
-    anySnapshot.map((snapshot) => snapshot.metadata),
-    encodeSnapshotMetadata,
-    decodeSnapshotMetadata,
-  );
 });
 
 test("a message cut short is refused, or reads as a shorter one, but never fails otherwise", () => {

@@ -7,7 +7,7 @@ import { ApplyQueue } from "../../../server/replica/apply-queue.ts";
 import type { Proposals } from "../../../server/replica/proposals.ts";
 import type { StoreFlusher } from "../../../server/replica/store/store-flusher.ts";
 import type { StoreReader } from "../../../server/replica/store/store-reader.ts";
-import { MemoryStore } from "../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
 import { memberJson } from "../../../server/cluster/member-json.ts";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { Compare_CompareTarget as CompareTarget } from "../../../server/proto/gen/rpc_pb.js";

@@ -4,11 +4,12 @@ import { expect, test } from "vitest";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { decodeEntryRequest } from "../../../server/proto/nested-requests.ts";
 import { EntryType } from "../../../server/proto/raft-message.ts";
-import { readSnapshotMarkers, readWal, type WalItem } from "../../../server/wal/wal-contents.ts";
+import { readWal, type WalItem } from "../../../server/wal/wal-contents.ts";
 import { Wal } from "../../../server/wal/wal.ts";
 import { goldenFile, goldenPath } from "../../support/golden.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 import { asGoContents, type GoContents, writeSampleLog } from "../../support/wal-sample.ts";
+import { readSnapshotMarkers } from "../../support/wal-markers.ts";
 
 function goldenJson(name: string): GoContents {
   return JSON.parse(new TextDecoder().decode(goldenFile(name)));

@@ -289,20 +289,6 @@ test("a disk that is too full for that only for a moment ends nothing, and loses
   expect(entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
 });
 
-test("a log that is handed over goes on elsewhere, and takes nothing more here", async () => {
-  const { disk, wal } = await newWal(200);
-  for (let index = 1; index <= 9; index++)
-    await wal.append({ entries: [entry(index)], hardState: state(index), sync: true });
-  const handover = structuredClone(await wal.handOver());
-  await expect(wal.append({ entries: [entry(10)], sync: true })).rejects.toThrow("handed over");
-  const other = await Wal.takeOver(disk, handover);
-  for (let index = 10; index <= 30; index++) await other.append({ entries: [entry(index)], sync: true });
-  await other.close();
-  const { entries, hardState } = await Wal.open(disk, folder, { from });
-  expect(entries.map(({ index }) => index)).toEqual(Array.from({ length: 30 }, (_, i) => i + 1));
-  expect(hardState).toEqual(state(9));
-});
-
 test("a deferred hard state costs no write, and is written with whatever comes next", async () => {
   const { disk, wal } = await newWal();
   await wal.append({ entries: [entry(1)], hardState: state(0), sync: true });

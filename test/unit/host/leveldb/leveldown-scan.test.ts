@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KEY_PREFIX } from "../../../../server/backend/buckets.ts";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
 import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../../server/backend/store.ts";
 import type { LeveldownScan } from "../../../../server/host/leveldb/leveldown-scan.ts";

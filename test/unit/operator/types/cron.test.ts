@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { isCronSchedule } from "../../../../operator/types/cron.ts";
+import { CRON_PATTERN } from "../../../../operator/types/cron.ts";
+
+/** Applies the pattern as the CRD's validation rule does. */
+const isCronSchedule = (schedule: string): boolean => new RegExp(CRON_PATTERN).test(schedule.toUpperCase());
 
 test.each([
   "0 * * * *",

@@ -1,10 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  clusterPrefix,
-  manifestKey,
-  placeOfSnapshotKey,
-  snapshotKey,
-} from "../../../../operator/types/backup-layout.ts";
+import { manifestKey, placeOfSnapshotKey, snapshotKey } from "../../../../operator/types/backup-layout.ts";
 import { formatManifest, parseManifest, type Manifest } from "../../../../operator/types/manifest.ts";
 
 const manifest: Manifest = {
@@ -68,7 +63,6 @@ const place = { namespace: "team-a", cluster: "x", clusterUid: "5d0c", backup: "
 test("the key of a snapshot tells whose it is, and its manifest is beside it", () => {
   const key = snapshotKey(place);
   expect(key).toBe("team-a/x/5d0c/nightly-1/snapshot.db");
-  expect(key.startsWith(clusterPrefix(place))).toBe(true);
   expect(placeOfSnapshotKey(key)).toEqual(place);
   expect(manifestKey(key)).toBe("team-a/x/5d0c/nightly-1/manifest.json");
   expect(manifestKey("backup.db")).toBe("manifest.json");

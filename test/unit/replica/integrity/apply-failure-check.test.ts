@@ -4,7 +4,7 @@ import type { Replica } from "../../../../server/volume/replica.ts";
 import type { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import type { EntryOutcome, PeerCalls } from "../../../../server/ports/network.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

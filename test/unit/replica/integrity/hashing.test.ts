@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
 import type { CompactionJob } from "../../../../server/mvcc/mvcc.ts";
 import type { HashKvResult } from "../../../../server/mvcc/hash.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";
 import { MemberChanges, type MemberChangesOptions } from "../../../../server/replica/members/member-changes.ts";

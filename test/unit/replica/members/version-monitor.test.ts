@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
 import { Leadership } from "../../../../server/replica/leadership.ts";

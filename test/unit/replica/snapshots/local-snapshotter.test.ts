@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { AppliedIndex } from "../../../../server/replica/applied-index.ts";
 import { LogShortener } from "../../../../server/consensus/log-shortener.ts";
 import { LocalSnapshotter } from "../../../../server/replica/snapshots/local-snapshotter.ts";

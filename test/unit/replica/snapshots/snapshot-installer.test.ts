@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import type { Store } from "../../../../server/backend/store.ts";
 import { dataFolder, prepareDataFolder } from "../../../../server/volume/data-folder.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { DomainError } from "../../../../server/base/domain-error.ts";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";

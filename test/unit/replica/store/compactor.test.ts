@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { must } from "../../../../server/base/assert.ts";
 import { seededRandom, type Random } from "../../../../server/base/prng.ts";
 import { StateMachine } from "../../../../server/apply/state-machine.ts";

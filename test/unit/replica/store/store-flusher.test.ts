@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import type { StoreOperation } from "../../../../server/backend/store.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";

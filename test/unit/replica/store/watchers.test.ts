@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../server/backend/memory-store.ts";
+import { MemoryStore } from "../../../support/memory-store.ts";
 import { MAX_READS, ScanCutError } from "../../../../server/backend/scan-cut-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";

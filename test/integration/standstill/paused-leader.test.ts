@@ -5,13 +5,11 @@ import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { timeLimit } from "../../support/time-limit.ts";
 
-const GATE = "--feature-gates=ConsensusThread=true";
-
 async function started(electionTimeoutMs: number, ...more: readonly string[]): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
   const halt = join(import.meta.dirname, "../../support/standstill-on-signal.mjs");
   const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", halt, ...args] } as const;
-  const flags = [GATE, "--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...more];
+  const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...more];
   const cluster = await Cluster.create({ binary, size: 3, flags });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -30,17 +28,16 @@ async function leaderOf({ members }: Cluster): Promise<ClusterMember> {
   return found.member;
 }
 
-test("a leader whose requests stand still for less than an election timeout keeps its office, and answers afterwards", async () => {
+test("a leader that pauses for less than an election timeout stays the leader, and responds afterwards", async () => {
   const cluster = await started(5000);
   const leader = await leaderOf(cluster);
   const { raftTerm } = await statusOf(leader);
   process.kill(leader.pid, "SIGUSR2");
   await leader.client.put("meanwhile", "", 10_000);
   expect(await statusOf(leader)).toMatchObject({ raftTerm });
-  expect(leader.lastLog(100)).not.toContain("hands over");
 });
 
-test("one that stands still for longer hands over, and the others go on meanwhile", async () => {
+test("when a leader pauses for longer, the other members accept writes meanwhile", async () => {
   const cluster = await started(1000);
   const leader = await leaderOf(cluster);
   const other = cluster.members.find((member) => member !== leader);
@@ -58,10 +55,9 @@ test("one that stands still for longer hands over, and the others go on meanwhil
     .toBe(true);
   expect(performance.now() - startMs).toBeLessThan(timeLimit(1900));
   await leader.client.put("back", "", 10_000);
-  expect(leader.lastLog(100)).toContain("hands over");
 });
 
-test("members join by a database that streams through both threads, and are removed", async () => {
+test("a member joins by a snapshot, and is removed", async () => {
   const cluster = await started(1000, "--snapshot-count=10", "--snapshot-catchup-entries=5");
   const value = "x".repeat(500_000);
   for (let i = 0; i < 20; i++) await cluster.member(0).client.put(`key-${String(i)}`, value);

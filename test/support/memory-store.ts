@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from "../base/byte-string.ts";
-import { SortedMap } from "../base/sorted-map.ts";
-import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "./store.ts";
+import { byteString, bytesOf } from "../../server/base/byte-string.ts";
+import { SortedMap } from "../../server/base/sorted-map.ts";
+import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "../../server/backend/store.ts";
 
 /** The store in memory, for tests and simulation: what is written is there at once, a scan sees what was there when it was opened. */
 export class MemoryStore implements Store {
