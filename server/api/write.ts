@@ -12,8 +12,8 @@ import type { Access } from "./access.ts";
 import { completed } from "./header.ts";
 
 /**
- * Brings a command through the log on behalf of whoever calls. Whether the caller may is decided when the command is
- * applied; only who does not say who it is gets no further than here, so that the log is not everybody's to fill.
+ * Replicates a client's command through the Raft log and returns its response. Permissions are checked when the command
+ * is applied. If auth is enabled, unauthenticated requests are rejected here, so that they cannot fill the log.
  */
 export function write<T extends ResponseMessage>(
   node: Node,
@@ -25,7 +25,7 @@ export function write<T extends ResponseMessage>(
   return access.requireCaller(call).then((caller) => writeAs<T>(node, caller, call, command));
 }
 
-/** Proposes a command and waits for its answer; quota is looked at before, as etcd does. */
+/** Proposes a command as `caller` and waits for its response. As in etcd, the quota is checked before proposing. */
 export async function writeAs<T extends ResponseMessage>(
   node: Node,
   caller: Caller | undefined,
@@ -44,7 +44,7 @@ export async function writeAs<T extends ResponseMessage>(
   return completed(node, (made instanceof Promise ? await made : made) as T, owed);
 }
 
-/** Whoever has asked for what is done by now. */
+/** The request context of a write that has been applied. Its response is owed, so it never waits for memory. */
 class Owed implements Asker {
   readonly isDone = true;
   readonly #asker: Asker;
@@ -62,7 +62,9 @@ class Owed implements Asker {
   }
 }
 
-/** The command as the state machine knows it; puts and transactions, which are most of what there is, need no codec for that. */
+/**
+ * Converts a command to the state machine's request type. Puts and txns, the common case, skip the generic `create`.
+ */
 function requestOf(command: Command): InternalRaftRequest {
   const { put, txn } = command;
   if (isMessage(put, PutRequestSchema)) return { $typeName: "etcdserverpb.InternalRaftRequest", ID: 0n, put };

@@ -12,21 +12,21 @@ import { RevisionRows, SLICE_ROWS } from "./revision-rows.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 import { uint64Bytes } from "./uint64.ts";
 
-/** What the buffer knows of a row: its bytes, that it is deleted, or (undefined) nothing: ask the store. */
+/** A row in the buffer: its value, a deletion, or undefined if the caller must ask the store. */
 export type BufferedRow = Uint8Array | "deleted" | undefined;
 
-/** How far the rows of a batch bring the state; written with them. */
+/** The log position that a batch brings the store to. It is written in the same batch. */
 export interface AppliedPosition {
   readonly index: Index;
   readonly term: Term;
-  /** Written only if given. */
+  /** Written only if defined. */
   readonly confState: ConfState | undefined;
 }
 
-/** What one atomic batch will hold. */
+/** The rows of one atomic batch. */
 class Generation {
   readonly revisions = new RevisionRows();
-  /** Rows of the other buckets, and deletions of records, by store key. */
+  /** The rows of all buckets but `key`, and the deletions of records, by store key. */
   readonly others = new LargeMap<Uint8Array | "deleted">();
   otherBytes = 0;
 
@@ -45,8 +45,9 @@ class Generation {
 }
 
 /**
- * Rows applied but not yet in the store. Applying must not wait for the disk, so it writes here; a background
- * writer moves everything to the store in one atomic batch at a time, together with the consistent index.
+ * Holds the rows that are applied but not yet in the store, so that applying never waits for the disk. New rows go to
+ * the active generation. `store-flusher` seals that generation and writes it in the background as one atomic batch,
+ * together with the consistent index. Reads see both generations.
  */
 export class WriteBuffer {
   #active = new Generation();
@@ -60,18 +61,21 @@ export class WriteBuffer {
     this.#active.set(bucketKey(bucket, key), "deleted");
   }
 
-  /** Records (bucket `key`) are asked for by `getRevision`. */
+  /** Looks up a row. For records (bucket `key`), use `getRevision`. */
   get(bucket: AnyBucket, key: Uint8Array): BufferedRow {
     const storeKey = byteString(bucketKey(bucket, key));
     return this.#active.others.get(storeKey) ?? this.#sealed?.others.get(storeKey);
   }
 
-  /** A new record of bucket `key`; revisions must come in ascending order. The array must not change any more. */
+  /**
+   * Adds a record to bucket `key`. Revisions must be added in ascending order, and the array must not change
+   * afterwards.
+   */
   putRevision(revision: RevisionKey, record: Uint8Array): void {
     this.#active.revisions.append(revision, record);
   }
 
-  /** All records of a new revision, which were gathered elsewhere. */
+  /** Adds all records of a new revision at once. */
   putRevisions(rows: RevisionRows): void {
     this.#active.revisions.appendAll(rows);
   }
@@ -80,12 +84,12 @@ export class WriteBuffer {
     return this.#active.revisions.get(main, sub) ?? this.#sealed?.revisions.get(main, sub);
   }
 
-  /** The record is to be gone: forgotten if it never reached the store's batch, else deleted there. */
+  /** Deletes a record. If it is still in the active generation it is dropped, and otherwise a deletion is buffered. */
   deleteRevision(main: Revision, sub: number, storeKey: Uint8Array): void {
     if (!this.#active.revisions.remove(main, sub)) this.#active.set(storeKey, "deleted");
   }
 
-  /** Records with main ≥ `main` that are not deleted, in order, as store keys and values; at most `limit` rows. */
+  /** Up to `limit` buffered records from the main revision `main` on, in order, as store keys and values. */
   revisionRowsFrom(main: Revision, limit = Infinity): readonly StoreRow[] {
     const rows: StoreRow[] = [];
     this.#sealed?.revisions.collectFrom(main, limit, rows);
@@ -93,22 +97,25 @@ export class WriteBuffer {
     return rows;
   }
 
-  /** Bytes of keys and values held, both generations. */
+  /** The bytes of keys and values in both generations. */
   get bytes(): number {
     return this.#active.bytes + (this.#sealed?.bytes ?? 0);
   }
 
-  /** Rows that the next batch will hold. */
+  /** The number of rows that the next batch will hold. */
   get activeRows(): number {
     return this.#active.revisions.count + this.#active.others.size;
   }
 
-  /** Nothing to write, neither active nor sealed (the position may still have moved). */
+  /** Whether neither generation has rows to write. The position may still have advanced. */
   get isEmpty(): boolean {
     return this.#active.isEmpty && this.#sealed === undefined;
   }
 
-  /** Closes the active generation at once, and makes its one atomic batch. Only one may be under way: `flushed` first. */
+  /**
+   * Seals the active generation immediately, and builds its batch in time slices. Only one generation may be sealed at
+   * a time, so `flushed` must be called before the next `seal`.
+   */
   seal(position: AppliedPosition): Slices<readonly StoreOperation[]> {
     assert(this.#sealed === undefined, "one batch is written at a time");
     this.#sealed = this.#active;
@@ -116,7 +123,7 @@ export class WriteBuffer {
     return batchOf(this.#sealed, position);
   }
 
-  /** The sealed batch is in the store. */
+  /** Drops the sealed generation. Call it once the store has its batch. */
   flushed(): void {
     assert(this.#sealed !== undefined, "a batch was under way");
     this.#sealed = undefined;
@@ -136,7 +143,7 @@ function* batchOf({ revisions, others }: Generation, position: AppliedPosition):
 function positionRows({ index, term, confState }: AppliedPosition): StoreOperation[] {
   const rows: StoreOperation[] = [];
   const meta = (key: Uint8Array, value: Uint8Array): number => rows.push({ key: bucketKey("meta", key), value });
-  // etcd never stores a zero here.
+  // etcd never stores a zero index or term.
   if (index > 0) meta(META.consistentIndex, uint64Bytes(index));
   if (term > 0) meta(META.term, uint64Bytes(term));
   if (confState) meta(META.confState, confStateJson(confState));

@@ -47,13 +47,13 @@ export interface ConsensusOptions extends LogStart {
   readonly tallies: LogTallies;
   readonly connect: (handlers: PeerHandlers, peers: readonly PeerAddress[]) => Network;
   readonly client: LogClient;
-  /** A disk that fails, or a bug: the process has to end. */
+  /** Called on a disk failure or a bug. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
 
 /**
- * The log and who leads: raft, the WAL, the peers and time's passing, with everything between them. It knows nothing of what
- * the log is about, and the state's side meets it at `ports/log` alone.
+ * The replicated log and leader election. It connects the Raft algorithm to the WAL, the peers and the clock. It treats
+ * entries as opaque bytes, and the state machine's side uses it only through `ports/log`.
  */
 export class Consensus implements Log {
   readonly #options: ConsensusOptions;
@@ -193,7 +193,7 @@ export class Consensus implements Log {
 
   removeMember(id: NodeId): void {
     this.#members.remove(id);
-    // What this member has promised may still be on its way: it is not cut off from the others by itself.
+    // A removed member keeps its own connections, because its last acknowledgements may still be in flight.
     if (id !== this.#options.selfId) this.#network.removePeer(id);
   }
 
@@ -229,14 +229,18 @@ export class Consensus implements Log {
     this.#electionHold.look();
     this.#rollback.look();
     this.#stuckDisk.tick();
-    // A leader need not stand for election, and one that was removed may still be handing over.
+    // A leader ticks even if it may not campaign: it needs no election, and a removed one may still be transferring
+    // leadership.
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
-    // Heartbeats that have waited for one long turn would wait for the next, too.
+    // A leader sends its heartbeats now. Otherwise those that one long event-loop iteration delayed would wait for the
+    // next one too.
     if (this.#isLeader) this.#loop.turnNow();
     else this.#loop.schedule();
   };
 
-  /** A member that has just started waits for a leader, and need not wait for the next tick as well. */
+  /**
+   * Called when a peer connects. A peer that has just started needs a leader, and should not wait for the next tick.
+   */
   readonly #onCalled = (id: NodeId): void => {
     if (this.#isLeader) this.#raft.sendHeartbeat(id);
     else if (this.#mayCampaign) this.#firstElection.onCalled();
@@ -363,7 +367,7 @@ export class Consensus implements Log {
   }
 
   #onSoftState(leader: NodeId, isLeader: boolean): void {
-    // A new leader learns from its first commit what its predecessors have committed.
+    // A new leader learns what its predecessors committed only when its own first entry commits.
     if (isLeader && !this.#isLeader) this.#pauseDetector.doubt();
     if (leader !== this.#leader && leader !== NO_NODE) this.#contact.onLeaderChanged();
     this.#leader = leader;

@@ -14,55 +14,58 @@ import type { HeartbeatPace } from "./heartbeat-pace.ts";
 import { joinedMessages } from "./joined-messages.ts";
 import type { StuckDisk } from "./stuck-disk.ts";
 
-/** Batches of proposals that are taken in one turn. */
+/** The most batches of proposals that are submitted in one event-loop iteration. */
 const MAX_BATCHES = 4;
 
 export interface ReadyLoopOptions {
   readonly selfId: NodeId;
   readonly clock: Clock;
   readonly raft: RawNode;
-  /** The part of the log that raft can read back; always what the WAL has synced. */
+  /** The part of the log that Raft can read back. It holds only what the WAL has synced. */
   readonly log: MemoryStorage;
   readonly wal: Wal;
   readonly network: Network;
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "installSnapshot">;
   readonly heartbeats?: HeartbeatPace | undefined;
   readonly stuckDisk?: StuckDisk | undefined;
-  /** Whether this member knows who leads. */
+  /** Whether a quorum has confirmed the leader since this member last paused or became leader (`pause-detector`). */
   readonly isCurrent: () => boolean;
   readonly onReadState: (context: Uint8Array, index: Index) => void;
   readonly onSoftState: (leader: NodeId, isLeader: boolean) => void;
-  /** Entries are applied, and raft is about to hear it. */
+  /** Called after entries are applied, just before Raft is notified. */
   readonly onApplied: () => void;
-  /** A follower is too far behind: send it the database. */
+  /** Called when a follower is too far behind and needs a snapshot. */
   readonly onSendSnapshot: (message: Message) => void;
-  /** A disk that fails, or a bug: the process has to end. */
+  /** Called on a disk failure or a bug. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** How soon proposals that could not leave are offered again. */
+/** The delay before proposals that could not be submitted are offered again. */
 const RETRY_MS = 10;
 
 /**
- * The one place where raft's wishes become effects. Once per turn of the event loop everything that arrived becomes
- * one batch: one write and one fdatasync, one message per peer (design decision 7). Appending and applying are
- * asynchronous and answer raft by messages, so the next batch fills while an fsync runs.
+ * Carries out Raft's output (`Ready`): it sends messages, appends to the WAL and passes committed entries on to be
+ * applied. No other code does so.
+ *
+ * Everything that arrives in one event-loop iteration becomes one batch, with one write, one fdatasync and one message
+ * per peer. Appending and applying are asynchronous and report back to Raft by messages, so the next batch fills while
+ * an fsync runs.
  */
 export class ReadyLoop {
   readonly #options: ReadyLoopOptions;
   readonly #commit: DeferredCommit;
   #isScheduled = false;
   #isStopped = false;
-  /** Appends follow one another, also across the installation of a snapshot. */
+  /** The most recent append. Appends complete in order, even across the installation of a snapshot. */
   #lastAppend: Promise<void> = Promise.resolve();
   #installing: Promise<void> | undefined;
   #hardState: HardState;
   #retry: Timer | undefined;
-  /** Those that raft has not been told of yet. */
+  /** The appends whose completion has not been reported to Raft yet. */
   readonly #appends = new Fifo<{ readonly message: Message; isWritten: boolean }>();
-  /** As it was made known last. */
+  /** The leader that was last reported to `onSoftState`. */
   #leader: NodeId = NO_NODE;
-  /** What leaves with the next Ready, or when this turn ends: one write for each peer. */
+  /** Messages that are sent with the next Ready, or at the end of this iteration, in one write per peer. */
   #outgoing: Message[] = [];
   #lastAcknowledgement: Message | undefined;
 
@@ -72,7 +75,7 @@ export class ReadyLoop {
     this.#commit = new DeferredCommit(options, options.log.lastIndex());
   }
 
-  /** Something changed in raft or waits for it: look at it when this turn of the event loop ends. */
+  /** Runs the loop at the end of this event-loop iteration. Call it after giving Raft input or queueing a proposal. */
   schedule(): void {
     if (this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
@@ -82,7 +85,10 @@ export class ReadyLoop {
     });
   }
 
-  /** Looks at it at once, for what must not wait behind all that clients bring into this turn. Only from a callback of its own. */
+  /**
+   * Runs the loop immediately, for output that must not wait behind this iteration's client requests. Call it only from
+   * an event-loop callback of its own.
+   */
   turnNow(): void {
     if (this.#isStopped) return;
     try {
@@ -92,7 +98,7 @@ export class ReadyLoop {
     }
   }
 
-  /** Takes no more turns; resolves when what was handed to the WAL is written. */
+  /** Stops the loop. Resolves once everything that was passed to the WAL is written. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#retry?.cancel();
@@ -101,13 +107,13 @@ export class ReadyLoop {
   }
 
   /**
-   * Whether what is proposed now goes into the leader's log, or at once on its way there. Until then it waits where its
-   * deadline is known.
+   * Whether a proposal would enter the leader's log now, or be sent to the leader immediately. If not, it stays in
+   * `replica/proposals`, which enforces its deadline.
    */
   canPropose(): boolean {
     const { selfId, raft, network } = this.#options;
     const { leader } = raft.basicStatus();
-    // In a log whose leader has been replaced meanwhile a proposal would be lost.
+    // A leader that has been deposed without knowing it would lose the proposal.
     if (leader === selfId) return this.#options.isCurrent();
     return leader !== NO_NODE && network.isFlowing(leader);
   }
@@ -115,7 +121,8 @@ export class ReadyLoop {
   #turn(): void {
     const { raft, client } = this.#options;
     if (client.proposals.hasQueued) {
-      // What only the last leader may do is known for that before it could go to the next one.
+      // Report a leader change first. That cancels the proposals that only the previous leader may make, before they
+      // could be forwarded to the new one.
       if (raft.basicStatus().leader !== this.#leader) this.#dispatchAll();
       this.#propose();
     }
@@ -137,7 +144,8 @@ export class ReadyLoop {
       if (result) batch.settle(result);
       if (result !== "accepted") break;
     }
-    // Nobody tells when there is a leader, room in its log or a way to it; most often something else wakes the loop before.
+    // No event signals that there is a leader, space in its log or a connection to it, so poll. Usually something else
+    // wakes the loop first.
     if (!proposals.hasQueued) return;
     this.#retry ??= clock.after(RETRY_MS, () => {
       this.#retry = undefined;
@@ -145,7 +153,7 @@ export class ReadyLoop {
     });
   }
 
-  /** Hands out one Ready: what may go at once goes at once, what is a promise waits for the disk. */
+  /** Carries out one Ready. Its messages are sent immediately, but acknowledgements and votes wait for the disk. */
   #dispatch(ready: Ready): void {
     const { clock, heartbeats, onReadState, onSoftState, onSendSnapshot } = this.#options;
     if (ready.softState) {
@@ -164,7 +172,7 @@ export class ReadyLoop {
         this.#outgoing.push(message);
       }
     }
-    // A leader may send before its own fsync: it is one vote among many (Raft thesis 10.2.1).
+    // A leader may send before its own fsync, because it is only one vote in the quorum (Raft thesis 10.2.1).
     this.#send();
     if (committed) this.#apply(committed);
   }
@@ -195,7 +203,10 @@ export class ReadyLoop {
     );
   }
 
-  /** In raft's order: one that has waited for a snapshot hears of its write later than one that shares the same sync. */
+  /**
+   * Reports finished appends to Raft in their original order. An append that waited for a snapshot can resolve after a
+   * later one that shared its sync.
+   */
   #endAppends(): void {
     for (let first = this.#appends.peek(); first?.isWritten && !this.#isStopped; first = this.#appends.peek()) {
       this.#appends.take();
@@ -215,7 +226,7 @@ export class ReadyLoop {
     return installing;
   }
 
-  /** One record batch for the WAL; resolves after the fsync if raft's promises depend on it. */
+  /** Appends one batch to the WAL. If it has entries, a snapshot, or a new term or vote, resolves after the fsync. */
   #write(message: Message): Promise<void> {
     const { entries, snapshot } = message;
     const hardState = hardStateOf(message);
@@ -229,7 +240,7 @@ export class ReadyLoop {
     return this.#options.stuckDisk?.watch(written) ?? written;
   }
 
-  /** What was written can be read back and its promises can leave. */
+  /** Completes an append: Raft can now read the entries back, and the responses that waited for the disk are sent. */
   #appended(message: Message): void {
     const { log } = this.#options;
     if (message.snapshot) log.applySnapshot(message.snapshot);
@@ -264,8 +275,9 @@ export class ReadyLoop {
   }
 
   /**
-   * An append that only tells of a commit would be answered with the acknowledgement that led to it, once more. If the leader does wait
-   * for that, it asks again after the next heartbeat; the commit is no news then, and it is answered.
+   * Whether an acknowledgement is redundant. An append that only advances the commit index would repeat the
+   * acknowledgement that led to that commit. If the leader does need it, the leader asks again after the next
+   * heartbeat. The commit index is not new then, so that append is acknowledged.
    */
   #isNeedless({ type, to, term, index, reject }: Message, written: Message): boolean {
     const last = this.#lastAcknowledgement;
@@ -275,7 +287,7 @@ export class ReadyLoop {
   }
 }
 
-/** Raft puts a changed hard state into the storage message itself; all zero means unchanged. */
+/** The hard state that Raft put in a storage message; undefined if it is unchanged, which all zeros mean. */
 function hardStateOf(message: Message): HardState | undefined {
   const { term, vote, commit } = message;
   return term === 0 && vote === 0n && commit === 0 ? undefined : { term, vote, commit };

@@ -11,16 +11,16 @@ import { after } from "../timers/after.ts";
 import { InputTurns, SHARE_MS, type InputOwner } from "./input-turns.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
-/** Requests, and parts of them, that a connection may bring into one turn of the event loop. */
+/** The most requests, or parts of requests, that one connection may process in one event-loop iteration. */
 const MAX_EVENTS_A_TURN = 64;
 /**
- * How long the answer to a ping may wait for that of a request. grpc-go pings after every answer, to size its windows:
- * answered at once, pings were half of all writes.
+ * How long a ping's ACK may wait, so that it can share a write with a response. grpc-go pings after every response to
+ * size its windows, and immediate ACKs would make up half of all writes.
  */
 export const PING_PATIENCE_MS = 20;
-/** How long a client may take to hang up after its last answer. Closing at once could cost it what it has not read yet. */
+/** How long a client has to disconnect after its last response. Closing immediately could discard its unread data. */
 const GOODBYE_MS = 1000;
-/** How long it may take to read that answer. */
+/** How long a client has to read that last response. */
 const LAST_ANSWER_MS = 30_000;
 
 const turns = new InputTurns();
@@ -35,8 +35,8 @@ export interface SessionParts<Owner> {
 }
 
 /**
- * Joins an HTTP/2 connection to its socket. What all requests have to say in one turn of the event loop leaves in one write;
- * a socket that takes nothing more slows down whoever answers, and in the end the client itself.
+ * Connects an HTTP/2 connection's protocol state to its socket. The output of all its requests in one event-loop
+ * iteration is sent in one write. A full socket applies backpressure to the handlers, and eventually to the client.
  */
 export class Http2Session<Owner> implements InputOwner {
   readonly socket: Socket;
@@ -47,9 +47,9 @@ export class Http2Session<Owner> implements InputOwner {
   readonly #account: ConnectionAccount;
   #isFlushComing = false;
   #isLateFlushComing = false;
-  /** There is input left that `advance` has not come to. */
+  /** Whether input remains that `advance` has not processed. */
   #isBehind = false;
-  /** For its turn among all connections. */
+  /** Whether the connection is queued behind other connections to process its input. */
   #isWaiting = false;
   #isEnding = false;
 
@@ -64,27 +64,27 @@ export class Http2Session<Owner> implements InputOwner {
     this.#account = accounts.of(socket);
     this.streams.sender.maxCountedBytes = accounts.memory.maxCountedBytes;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    // Not at once: a client that reads quickly would never let go of this turn.
+    // Deferred, because a client that reads quickly would otherwise keep this event-loop iteration from ending.
     socket.on("drain", () => this.flushSoon());
-    // A client that says no more hears no more, as with Go.
+    // As in Go, a client that half-closes its socket gets no more responses.
     socket.on("end", () => this.#close());
     socket.on("close", () => this.#close());
     this.flushSoon();
   }
 
-  /** Response bytes that wait for the client. */
+  /** The response bytes that are waiting to be sent to the client. */
   get waitingBytes(): number {
     return this.streams.sender.waitingBytes;
   }
 
-  /** Opens the account of a request that holds `bytes` at first. */
+  /** Opens the memory account of a request, with an initial charge of `bytes`. */
   openCall(bytes: number): CallAccount {
     const account = new CallAccount(this.#memory, this.#account);
     account.keep(bytes);
     return account;
   }
 
-  /** Call this after writing to `streams`. The output leaves at the end of this event-loop iteration. */
+  /** Call this after writing to `streams`. The output is sent at the end of this event-loop iteration. */
   flushSoon(): void {
     if (this.streams.sender.heldBytes > this.#account.unsentBytes) this.#count();
     if (this.#isFlushComing) return;
@@ -104,14 +104,14 @@ export class Http2Session<Owner> implements InputOwner {
     this.flushSoon();
   }
 
-  /** Called by the turn's end. */
+  /** Sends the pending output. Called at the end of the event-loop iteration. */
   flushNow(): void {
     this.#isFlushComing = false;
     this.#guarded(this.#flush);
   }
 
   #receive(chunk: Buffer): void {
-    // A destroyed socket cannot be paused, and hands on all that it had read.
+    // A destroyed socket cannot be paused, and still emits everything that it had read.
     if (this.#isEnding || this.socket.destroyed) return;
     this.#connection.receive(plainBytes(chunk));
     this.#advance();
@@ -141,7 +141,7 @@ export class Http2Session<Owner> implements InputOwner {
     else if (this.#connection.hasOutput) this.flushSoon();
   }
 
-  /** True: input is left. */
+  /** Processes this connection's share of input for one event-loop iteration. Returns true if input remains. */
   #readShare(startMs: number): boolean {
     this.isDear = false;
     for (let events = 0; events < MAX_EVENTS_A_TURN && !this.isDear; events++) {
@@ -151,7 +151,10 @@ export class Http2Session<Owner> implements InputOwner {
     return true;
   }
 
-  /** The timer is not cancelled when an answer comes first, which is the rule: that would cost as much as it saves. */
+  /**
+   * Schedules a flush for output that can wait. Usually a response is sent first, but the timer is not canceled then,
+   * because that would cost as much as it saves.
+   */
   #flushLater(): void {
     if (this.#isLateFlushComing) return;
     this.#isLateFlushComing = true;
@@ -177,7 +180,10 @@ export class Http2Session<Owner> implements InputOwner {
     if (this.#isBehind) this.#advance();
   };
 
-  /** What a full socket has not taken may be the end of a large answer, and keeps all of that in memory. */
+  /**
+   * Updates the connection's memory account. The unsent bytes in a full socket may be the end of a large response, and
+   * they keep all of that response in memory.
+   */
   #count(): void {
     const { socket } = this;
     const inSocket = socket.writableNeedDrain ? Math.max(this.#account.unsentBytes, socket.writableLength) : 0;
@@ -193,7 +199,7 @@ export class Http2Session<Owner> implements InputOwner {
     if (parts.length > 1) this.socket.uncork();
   }
 
-  /** What is left is little: no request is under way any more. */
+  /** Writes the remaining output and closes the socket. Little remains, because no request is in progress. */
   #end(): void {
     this.#isEnding = true;
     while (this.#connection.hasOutput) this.#write();
@@ -210,20 +216,23 @@ export class Http2Session<Owner> implements InputOwner {
     this.#tellMore();
   }
 
-  /** The requests of a connection that is gone hear of it in portions. */
+  /** Notifies the requests of a closed connection, a portion in each event-loop iteration. */
   #tellMore(): void {
     if (this.#connection.tellMore()) setImmediate(() => this.#guarded(() => this.#tellMore()));
   }
 }
 
-/** For the last write that has views on borrowed buffers. After a failure nobody knows who still reads them. */
+/**
+ * The callback of the last write that references pooled buffers: it returns them to the pool. After a failed write they
+ * are not returned, because they may still be in use.
+ */
 function givingBack(spent: readonly Uint8Array[]): (error?: Error | null) => void {
   return (error) => {
     if (!error) for (const bytes of spent) giveBack(bytes);
   };
 }
 
-/** One function for all, so that a turn's end makes no closure. */
+/** Shared by all sessions, so that scheduling a flush allocates no closure. */
 function flush(session: { flushNow(): void }): void {
   session.flushNow();
 }

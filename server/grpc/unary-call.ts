@@ -9,17 +9,17 @@ import { LARGE_BYTES, RequestMessages } from "./request-messages.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
-/** Requests up to this size are a part of `UNARY_CALL_BYTES`. */
+/** `UNARY_CALL_BYTES` already covers the memory of a request up to this size. */
 const SMALL_REQUEST_BYTES = 1024;
-/** So few bytes on the wire cannot become much more than that: most reads are not walked. */
+/** A request this small cannot decode to much more than that, so most reads skip the size estimate. */
 const TINY_REQUEST_BYTES = 48;
 
 const OK = { code: Code.OK, message: "" } as const;
 
-/** A call of one request and one answer. */
+/** A unary gRPC call: decodes one request, runs the method's handler, and sends one response. */
 export class UnaryCall extends GrpcCall implements RequestHandler {
   protected readonly method: UnaryMethod;
-  /** Only if the request does not come in one piece. */
+  /** Reassembles the request. Created only if the request does not arrive in one piece. */
   #messages: RequestMessages | undefined;
   #hasRequest = false;
 
@@ -65,7 +65,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     this.begin(() => this.#answer(request));
   }
 
-  /** What the request will take counts before its first pause. */
+  /** Decodes a large request in time slices. Its decoded size is charged to the client before the first yield. */
   async #handleInSlices(bytes: Uint8Array, decode: (bytes: Uint8Array) => Decoding): Promise<void> {
     this.caller.options.onReceived?.(this.method, bytes.length);
     let step: IteratorResult<undefined, unknown> | undefined;

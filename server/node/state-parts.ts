@@ -18,7 +18,7 @@ import { StoreReader } from "../replica/store/store-reader.ts";
 import { Turns } from "../replica/turns.ts";
 import { Watchers } from "../replica/store/watchers.ts";
 
-/** The parts around the store: they know nothing of clients and peers. */
+/** The components that read, write and maintain the store. They do not depend on clients or peers. */
 export interface StateParts {
   readonly applied: AppliedIndex;
   readonly turns: Turns;
@@ -33,11 +33,11 @@ export interface StateParts {
   readonly installer: SnapshotInstaller;
   readonly defragmenter: Defragmenter;
   readonly tallies: NodeTallies;
-  /** Reads that hold back the deletion of what they still need. */
+  /** The number of reads in progress that keep a compaction from deleting rows. */
   readonly openReads: () => number;
 }
 
-/** Makes them for a member as it was recovered. */
+/** Creates the store's components of a member from its recovered state. */
 export function makeStateParts(
   config: NodeConfig,
   world: NodeWorld,

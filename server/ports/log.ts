@@ -11,134 +11,148 @@ import type {
 import type { PeerAddress, SnapshotBody } from "./network.ts";
 import type { PeerQuestions } from "./peer-handlers.ts";
 
-/** "dropped": nothing of it is in any log, and it may be offered again. */
+/** Whether Raft took a proposal. A "dropped" proposal is in no member's log and may be offered again. */
 export type ProposalResult = "accepted" | "dropped";
 
-/** Where the log stands, at a glance. */
+/** A summary of the log's Raft state. */
 export interface LogStatus {
   readonly leader: NodeId;
   readonly term: Term;
   readonly commit: Index;
 }
 
-/** What is known of one member, this one included. */
+/** The progress and connectivity of one member, which may be this one. */
 export interface MemberStanding {
-  /** The last entry that it is known to have. Only a leader knows; elsewhere it is 0. */
+  /** The last entry that the member is known to have. Only the leader tracks it, and on other members it is 0. */
   readonly match: Index;
-  /** Since when (monotonic ms) messages have come in from it without a break; undefined: not connected. */
+  /** The monotonic time since which the member has been continuously connected; undefined if it is not connected. */
   readonly activeSinceMs: number | undefined;
-  /** Whether anything has come from it since this member last stood still. */
+  /** Whether any message has arrived from the member since this process last paused. */
   readonly isHeard: boolean;
 }
 
-/** What the log's side knows of the members at a moment. */
+/** The progress and connectivity of all members at one moment. */
 export interface Standings {
-  /** Whether the cluster has been heard since this member last stood still: until then the rest may be out of date. */
+  /** Whether a quorum has confirmed the leader since this process last paused. If not, `members` may be stale. */
   readonly isCurrent: boolean;
   readonly members: ReadonlyMap<NodeId, MemberStanding>;
 }
 
-/** How far the store has come: the log before that is needed for followers only. */
+/** The position up to which the store is flushed. Only followers still need the entries before it. */
 export interface StoredPosition {
   readonly index: Index;
   readonly confState: ConfState;
 }
 
-/** The Raft log, with its WAL and its peers, as the replicated state sees it. The log never waits for the state. */
+/** The Raft log, with its WAL and its peers, as the state machine's side uses it. The log never waits for that side. */
 export interface Log {
   readonly status: LogStatus;
-  /** Proposals wait: they are taken (`LogClient.proposals`) when this turn of the event loop ends. */
+  /** Signals that proposals are queued. The log takes them from `LogClient.proposals` when this iteration ends. */
   wake(): void;
-  /** Asks up to where the log has to be applied for a read to be linearizable; `LogClient.onReadState` answers. */
+  /** Requests the index that must be applied before a read is linearizable. `LogClient.onReadState` delivers it. */
   readIndex(context: Uint8Array): void;
-  /** Dropped also while there is no leader, or no way to it. */
+  /** Proposes a configuration change. It is also dropped if there is no leader or no connection to the leader. */
   proposeConfChange(change: ConfChange | ConfChangeV2): Promise<ProposalResult>;
-  /** The state's verdict on a committed change, in effect from now on; before the entry counts as applied. */
+  /**
+   * Activates a committed change in the form that the state machine accepted. Call it before the entry counts as
+   * applied.
+   */
   applyConfChange(effective: ConfChange | ConfChangeV2): void;
-  /** Hands leadership over, or asks the leader for it. */
+  /** Transfers leadership to a member. A follower forwards the request to the leader. */
   transferLeader(to: NodeId): void;
-  /** Something that was proposed is wanted no more: it may still wait on its way to a leader that is silent. */
+  /**
+   * Signals that a proposal was abandoned. If the leader is silent, the connection that may still carry it is closed.
+   */
   takeBackProposals(): void;
   standings(): Promise<Standings>;
   addMember(member: PeerAddress): void;
   updateMember(member: PeerAddress): void;
   removeMember(id: NodeId): void;
-  /** The store holds everything up to there: what is older may go. Resolves when it is gone. */
+  /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
   shorten(stored: StoredPosition): Promise<void>;
-  /** Entries after an index and after the last `shorten`, from the first on, as many as `maxBytes` hold but at least one; none at the end. */
+  /**
+   * Reads the entries that follow both `after` and the last compaction, in order, up to `maxBytes` but at least one.
+   * Returns none at the end of the log.
+   */
   read(after: Index, maxBytes: number): Promise<readonly Entry[]>;
-  /** Says and hears nothing more; resolves when what was to be written is. */
+  /** Stops sending and receiving. Resolves once the pending writes are done. */
   stop(): Promise<void>;
-  /** After `stop`: nothing will be shortened any more. */
+  /** Closes the WAL. Call it after `stop`, when no more compactions will follow. */
   close(): Promise<void>;
 }
 
-/** Committed entries, and what to do once they are applied. */
+/** Committed entries to apply, and the callback to call once they are applied. */
 export interface ApplyBatch {
   readonly entries: readonly Entry[];
   readonly done: () => void;
 }
 
-/** The database of this member, for a follower that is too far behind. */
+/** A snapshot of this member's state, for a follower that is too far behind. */
 export interface OfferedSnapshot extends SnapshotBody, Snapshot {}
 
-/** Proposals on offer: whoever has taken them says what has become of them, once. */
+/** A batch of proposals for Raft. The log must call `settle` exactly once with the result. */
 export interface ProposalBatch {
-  /** Entry data in order. */
+  /** The entries' data, in order. */
   readonly data: readonly Uint8Array[];
   readonly settle: (result: ProposalResult) => void;
 }
 
-/** Proposals that wait for a log that takes them. */
+/** The queue of proposals that are waiting for the log to accept them. */
 export interface ProposalSource {
   readonly hasQueued: boolean;
-  /** Those that are still wanted, up to a limit of bytes; undefined: there are none. */
+  /** Takes the next proposals that are still wanted, up to a size limit; undefined if there are none. */
   nextBatch(): ProposalBatch | undefined;
 }
 
-/** The side of the replicated state, as the log sees it. */
+/** The state machine's side, as the log uses it. */
 export interface LogClient {
   readonly proposals: ProposalSource;
-  /** Entries to apply, in the log's order. */
+  /** Delivers committed entries to apply, in log order. */
   onCommitted(batch: ApplyBatch): void;
-  /** Everything up to `index` was committed when the context was asked. */
+  /** The result of `readIndex`: `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void;
-  /** Another leader, or none, or another role of this member. */
+  /** Called when the leader changes or is lost, or when this member's role changes. */
   onLeader(leader: NodeId, isLeader: boolean): void;
-  /** The state as of now; undefined: it is not wanted any more, or could not be read to its end. */
+  /** Takes a snapshot of the current state; undefined if it is no longer wanted or could not be read completely. */
   offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined>;
-  /** Brings a leader's database to the disk, as a store beside the present one; resolves with its name. */
+  /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
   receiveSnapshot(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>): Promise<string>;
-  /** Raft will have a received store installed, or does not want it. */
+  /** Raft has accepted a received store and will have it installed. If Raft rejects it, `dropSnapshot` is called. */
   keepSnapshot(index: Index, store: string): void;
   dropSnapshot(store: string): Promise<void>;
-  /** The received store becomes this member's state; resolves when it is in place. */
+  /** Replaces this member's state with the received store, and resolves when that is done. */
   installSnapshot(snapshot: Snapshot): Promise<void>;
-  /** What peers ask that the log does not know. */
+  /** The handlers for peer requests that need the replicated state. */
   readonly questions: PeerQuestions;
-  /** The cluster has removed this member, as these peers say. */
+  /** Called when these peers' reports show that the cluster has removed this member. */
   onRemoved(claimants: readonly NodeId[]): void;
-  /** Peers say so, and this member does not believe it, or not yet: its next start has to know. */
+  /** Called when peers report a removal that this member doubts or has refuted. It must be saved for the next start. */
   onRemovalDisputed(dispute: RemovalDispute): void;
-  /** A peer's log began after other data; `isOutvoted`: those of whom that is not known are no majority. */
+  /**
+   * Called when a peer's history has diverged from this member's, because their logs began with different data.
+   * `isOutvoted` means that the voters not known to have diverged are not a majority.
+   */
   onOtherData(isOutvoted: boolean): void;
-  /** This member has lost the disk that its peers knew, and they go on without it, as these say. */
+  /** Called when these peers report that they knew this member with another disk and have continued without it. */
   onOutlived(by: readonly NodeId[]): void;
 }
 
-/** What is to be remembered of peers that take this member for a removed one. */
+/** What must be persisted about peers that report this member as removed. */
 export interface RemovalDispute {
-  /** They said it before this process had a leader, and there still is none. */
+  /** The peers that reported it before this process had a leader, while there still is none. */
   readonly doubted: readonly NodeId[];
-  /** The cluster has worked with this member, whatever they say: they do not count again. */
+  /**
+   * The peers whose report was wrong, because the cluster has worked with this member since. They are not counted
+   * again.
+   */
   readonly refuted: readonly NodeId[];
 }
 
-/** Others have said to an earlier process that the cluster had gone on without this member. */
+/** A report, made to an earlier process of this member, that the cluster had continued without it. */
 export interface PastRemoval {
-  /** Who said so; empty: somebody has damaged the mark. */
+  /** The peers that reported it; empty if the marker file is damaged. */
   readonly claimants: readonly NodeId[];
-  /** What a person can do if they do not come back. */
+  /** What an administrator can do if those peers do not return. */
   readonly advice: string;
 }
 
@@ -149,37 +163,37 @@ export interface LogStart {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
-  /** How long after a start each running member that misses this one has called. */
+  /** The time after a start within which every running peer will have dialed this member. */
   readonly callersMs: number;
-  /** Entries that are kept in memory for slow followers, and their bytes at most. */
+  /** The most entries, and bytes, that are kept in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;
   readonly requestTimeoutMs: number;
   readonly recovered: RecoveredLog;
-  /** What the log began after, and a random number from its first start, for its peers to compare. */
+  /** The data that the log began with, and a random ID from its first start. Peers compare both. */
   readonly dataOrigin: string | undefined;
   readonly log: bigint;
-  /** This member has not been one before. */
+  /** Whether this is the member's first start. */
   readonly isFresh: boolean;
-  /** Undefined: it was not so, or is settled. */
+  /** Undefined if no removal was reported, or the report is settled. */
   readonly pastRemoval: PastRemoval | undefined;
-  /** Who has wrongly taken this member for a removed one before. */
+  /** The peers that have wrongly reported this member as removed before. */
   readonly refutedClaimants: readonly NodeId[];
-  /** As the state has them. */
+  /** The members according to the state machine. */
   readonly members: readonly PeerAddress[];
   readonly removedIds: readonly NodeId[];
-  /** Whom to talk to until the log tells the members. */
+  /** The initial peers, which are used until the membership is known from the log. */
   readonly founders: readonly PeerAddress[];
 }
 
-/** What a member finds of its log when it starts. */
+/** The log as it was recovered from disk at startup. */
 export interface RecoveredLog {
-  /** Where the log begins; everything up to there is in the store. */
+  /** Where the log begins. The store holds everything up to this snapshot. */
   readonly snapshot: SnapshotMetadata | undefined;
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
-  /** The store holds everything up to here. */
+  /** The store holds every entry up to this index. */
   readonly appliedIndex: Index;
-  /** The configuration at `appliedIndex`, which the store remembers. */
+  /** The Raft configuration at `appliedIndex`, as saved in the store. */
   readonly confState: ConfState | undefined;
 }

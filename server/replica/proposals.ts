@@ -7,33 +7,36 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
 import type { OperationDurations } from "./operation-durations.ts";
 
-/** Log entries that may be committed and not applied before new proposals are turned away (etcd's maxGapBetweenApplyAndCommitIndex). */
+/**
+ * New proposals are rejected while more committed entries than this are unapplied (etcd's
+ * maxGapBetweenApplyAndCommitIndex).
+ */
 const MAX_APPLY_LAG = 5000;
-/** How often the waiters are looked through for ones that have waited too long. */
+/** How often waiting proposals are checked for timeouts and cancellation. */
 const SWEEP_MS = 250;
-/** Proposals that wait for a leader, or for room in raft's log: so many, */
+/** The most proposals that may be queued while there is no leader or Raft's log is full. */
 export const MAX_QUEUED_PROPOSALS = 20_000;
-/** and so many bytes of them. The one that exceeds it is the last one taken. */
+/** The most bytes that may be queued. The proposal that crosses the limit is still accepted. */
 export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
-/** Raft is offered so many bytes in one batch; the proposal that exceeds it is the last one in it. */
+/** The most bytes offered to Raft in one batch. The proposal that crosses the limit is the last in the batch. */
 const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 
-/** Whoever has asked for something. Work for one that has been told that it failed is not begun any more. */
+/** The context of a request. Once it is canceled, the caller has seen a failure, and no work may start for it. */
 export interface Asker {
   readonly isCancelled: boolean;
-  /** Whoever its answer is for, if that is a client. */
+  /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
-  /** What it has asked for is done, and the answer waits for nothing. */
+  /** The request has already taken effect, so its response does not wait for memory. */
   readonly isDone?: boolean;
 }
 
-/** A member's own work: nobody hangs up on it. */
+/** The context of the member's own work, which is never canceled. */
 export const MEMBER_ITSELF: Asker = { isCancelled: false };
 
 interface Waiter<Outcome> {
   readonly id: bigint;
   readonly operation: string;
-  /** As the entry will carry it. */
+  /** The encoded request, as the log entry will carry it. */
   readonly data: Uint8Array;
   readonly asker: Asker;
   readonly resolve: (outcome: Outcome) => void;
@@ -46,24 +49,27 @@ export interface ProposalsOptions {
   readonly nextId: () => bigint;
   readonly maxRequestBytes: number;
   readonly timeoutMs: number;
-  /** Committed minus applied index. */
+  /** The commit index minus the applied index. */
   readonly applyLag: () => number;
-  /** Told that the queue is no longer empty: raft is offered all of it in one batch at the end of the turn. */
+  /**
+   * Called when the queue becomes non-empty. Raft is offered the queue as one batch when the event-loop iteration ends.
+   */
   readonly onQueued: () => void;
-  /** Told that something is wanted no more that raft has taken. */
+  /** Called when a proposal that Raft has already accepted times out or is canceled. */
   readonly onGivenUp: () => void;
-  /** Which fault a proposal that timed out ends with; depends on what the member has seen of its leader. */
+  /** The fault for a proposal that timed out. It depends on whether the member has a leader. */
   readonly timeoutFault: () => Fault;
-  /** Leases may still be revoked while up to twice as many entries wait to be applied. */
+  /** Whether lease revocations are still accepted at up to twice the usual apply lag. */
   readonly prefersRevocations?: boolean;
   readonly durations?: OperationDurations | undefined;
   readonly tallies?: ConsensusTallies | undefined;
 }
 
 /**
- * Requests on their way through the log: queued until raft takes them, then waiting for their outcome. This is the only
- * place where a proposal waits to be begun, and it leaves with its deadline: whoever was told that a write has failed must
- * not find it done later, over what was written since.
+ * Tracks this member's proposals. Each is queued until Raft accepts it, and then waits for the outcome of applying it.
+ *
+ * This is the only place where a proposal waits before it is submitted, and it is removed at its deadline. A write that
+ * was reported as failed must not be submitted later, when it could overwrite newer writes.
  */
 export class Proposals<Outcome> implements ProposalSource {
   readonly #options: ProposalsOptions;
@@ -72,7 +78,7 @@ export class Proposals<Outcome> implements ProposalSource {
   #queue: Waiter<Outcome>[] = [];
   #queuedBytes = 0;
   #sweep: Timer | undefined;
-  /** Why nothing is taken any more. */
+  /** The fault with which all proposals are rejected after `fail`. */
   #end: Fault | undefined;
 
   constructor(options: ProposalsOptions) {
@@ -86,8 +92,8 @@ export class Proposals<Outcome> implements ProposalSource {
   }
 
   /**
-   * Proposes what `encode` makes of a fresh id; resolves with what applying it gave, rejects if that did not happen in time.
-   * It is not begun once its asker has been cancelled.
+   * Proposes the bytes that `encode` produces for a new request ID. Resolves with the outcome of applying the entry,
+   * and rejects on a timeout. If `asker` is canceled while the proposal is queued, it is never submitted.
    */
   propose(encode: (id: bigint) => Uint8Array, asker: Asker = MEMBER_ITSELF, operation = "unknown"): Promise<Outcome> {
     const refusal = this.#refusal(operation);
@@ -101,7 +107,7 @@ export class Proposals<Outcome> implements ProposalSource {
       this.#waiters.set(id, waiter);
       this.#queue.push(waiter);
       this.#queuedBytes += bytes.length;
-      // Asked here: to enter `armSweep` makes the context of its closure.
+      // Checked here as well, because merely calling `armSweep` allocates its closure's context.
       if (!this.#sweep) this.#armSweep();
       if (this.#queue.length === 1) this.#options.onQueued();
     });
@@ -111,7 +117,10 @@ export class Proposals<Outcome> implements ProposalSource {
     return this.#queue.length > 0;
   }
 
-  /** What is queued and still wanted, as entry data in order. It goes back to the front of the queue if it is dropped. */
+  /**
+   * Takes the next batch from the queue, in order and without expired or canceled proposals. If Raft drops the batch,
+   * it returns to the front of the queue.
+   */
   nextBatch(): ProposalBatch | undefined {
     this.#giveUpUnwanted();
     let count = 0;
@@ -131,7 +140,7 @@ export class Proposals<Outcome> implements ProposalSource {
     };
   }
 
-  /** Whether somebody on this member waits for the outcome of the request with this id. */
+  /** Whether a request on this member is waiting for the outcome of the entry with this ID. */
   isWaiting(id: bigint): boolean {
     return this.#waiters.has(id);
   }
@@ -144,7 +153,7 @@ export class Proposals<Outcome> implements ProposalSource {
     waiter.resolve(outcome);
   }
 
-  /** Nobody is served any more. */
+  /** Rejects all pending and future proposals with the fault. */
   fail(fault: Fault): void {
     this.#end = fault;
     for (const waiter of this.#waiters.values()) waiter.reject(new DomainError(fault));
@@ -168,7 +177,7 @@ export class Proposals<Outcome> implements ProposalSource {
     return isFull || applyLag() > maxLag ? "too-many-requests" : undefined;
   }
 
-  /** Takes out of the queue what its asker has given up, or was or will be told to have timed out. */
+  /** Removes the proposals that are canceled or past their deadline from the queue, and rejects them. */
   #giveUpUnwanted(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isWanted = (waiter: Waiter<Outcome>): boolean => waiter.deadlineMs > nowMs && !waiter.asker.isCancelled;
@@ -181,7 +190,7 @@ export class Proposals<Outcome> implements ProposalSource {
     this.#queue = this.#queue.filter(isWanted);
   }
 
-  /** Of what raft has taken the log may still decide; nobody waits for it. */
+  /** Rejects expired and canceled proposals that Raft has already accepted. Their entries may still commit. */
   #giveUpLate(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const waiter of this.#waiters.values()) {
@@ -197,7 +206,7 @@ export class Proposals<Outcome> implements ProposalSource {
     waiter.reject(new DomainError(fault));
   }
 
-  /** One timer for all waiters: they all wait equally long, so the oldest come first in the map. */
+  /** One timer serves all waiters. They have the same timeout, so the map is ordered by deadline. */
   #armSweep(): void {
     this.#sweep ??= this.#options.clock.after(SWEEP_MS, () => {
       this.#sweep = undefined;

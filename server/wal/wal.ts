@@ -12,47 +12,48 @@ import { existingSegments, type LogPosition, neededSegments, WalCollector, type 
 import { WalError } from "./wal-error.ts";
 
 /**
- * The write-ahead log, in the files of etcd's package storage/wal: whatever reads etcd's log reads ours.
- * A folder holds segments `<sequence>-<first index>.wal`; each begins with the CRC chain's value so far, the
- * metadata and the hard state, and is cut once it has reached its size. A new log begins with the marker of an
- * empty snapshot. Frames are described in `record.ts`, damage and torn tails in `replay.ts`.
+ * The write-ahead log, in the file format of etcd's storage/wal package, so tools that read etcd's WAL can read ours.
  *
- * A failed write or sync is final: the promise at hand and all later ones reject, and the caller ends the
- * process (design decision 13), because nobody knows what a failed sync has left on the disk.
+ * A folder holds segments named `<sequence>-<first index>.wal`. Each begins with the running CRC, the metadata and the
+ * hard state. A new segment starts when the current one is full. A new log begins with the marker of an empty snapshot.
+ * `record.ts` describes frames, and `replay.ts` describes corruption and torn tails.
+ *
+ * A failed write or sync is never retried, because the state of the disk is unknown afterwards. The current append and
+ * all later ones reject, and the caller must exit the process.
  */
 
-/** etcd's SegmentSizeBytes. A batch is never split, so a segment may grow beyond it. */
+/** The size of a segment (etcd's SegmentSizeBytes). A batch is never split, so a segment may grow beyond it. */
 export const SEGMENT_BYTES = 64 * 1000 * 1000;
 
-/** Appends beyond this wait for the next write. */
+/** The size at which a batch is closed. Further appends wait for the next write. */
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
- * A segment that was not reserved gets its blocks so far ahead of the log, once less than a quarter of that is left. A sync into new blocks
- * has to write metadata as well, and takes several times as long.
+ * In a segment that was not preallocated, blocks are allocated this far ahead whenever less than a quarter of that
+ * remains. A sync into new blocks must also write metadata, and takes several times as long.
  */
 const FILL_BYTES = 256 * 1024;
 const FILL_MARGIN_BYTES = FILL_BYTES / 4;
 
-/** How much of a segment is copied at a time. */
+/** How many bytes of a segment are copied at a time. */
 const COPY_STEP_BYTES = 1024 * 1024;
 
-/** What goes into the log at once. */
+/** The records of one append. */
 export interface WalAppend {
   readonly entries: readonly Entry[];
   readonly hardState?: HardState | undefined;
-  /** Comes before the entries: a snapshot that was received replaces the log up to its index. */
+  /** Written before the entries, because a received snapshot replaces the log up to its index. */
   readonly snapshot?: WalSnapshot | undefined;
-  /** Whether it must be on disk when the promise resolves. */
+  /** Whether the records must be durable when the promise resolves. */
   readonly sync: boolean;
-  /** For at most a hard state, without `sync`: it is kept back until the next append that is not deferred. */
+  /** Delays the write until the next append that is not deferred. Valid only for a hard state alone, without `sync`. */
   readonly isDeferred?: boolean;
 }
 
-/** How a log is written; all have defaults. */
+/** The settings of a log. All have defaults. */
 export interface WalOptions {
   readonly segmentBytes?: number | undefined;
-  /** Keeps released segments, for tools that want to see the whole history. */
+  /** Keeps released segments on disk, for tools that inspect the whole history. */
   readonly keepReleasedSegments?: boolean | undefined;
 }
 
@@ -62,13 +63,13 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** The segment that is written to. */
+/** The current segment and the write offset in it. */
 interface Tail {
   readonly file: DiskFile;
   readonly offset: number;
 }
 
-/** What a log knows when it is opened for appending. */
+/** The state of a log when it is opened for appending. */
 interface Start {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
@@ -85,13 +86,13 @@ export async function walExists(disk: Disk, folder: string): Promise<boolean> {
   return (await disk.exists(folder)) && segmentsAmong(await disk.list(folder)).length > 0;
 }
 
-/** Removes a log's segments, and leaves what else is in the folder. */
+/** Deletes a log's segments, and leaves other files in the folder alone. */
 export async function removeWal(disk: Disk, folder: string): Promise<void> {
   for (const { file } of segmentsAmong(await disk.list(folder))) await disk.remove(join(folder, file));
   await disk.syncFolder(folder);
 }
 
-/** A log that is open for appending. */
+/** A write-ahead log that is open for appending, with group commit. */
 export class Wal {
   readonly #disk: Disk;
   readonly #folder: string;
@@ -103,9 +104,9 @@ export class Wal {
   #segments: readonly SegmentName[];
   #file: DiskFile;
   #offset: number;
-  /** Up to here the segment has its blocks. */
+  /** The offset up to which the segment's blocks are allocated. */
   #filledEnd = 0;
-  /** Something was written that no sync has followed. */
+  /** Whether data may have been written since the last sync. */
   #hasUnsynced = true;
   #hardState: HardState;
   #deferred: HardState | undefined;
@@ -130,8 +131,8 @@ export class Wal {
   }
 
   /**
-   * Makes a log. Its first segment gets its name once its head is on disk, so there is a whole log or none. What else is
-   * in the folder stays: it may be where a volume is mounted.
+   * Creates a log. The first segment is renamed into place only after its header is synced, so a crash leaves a
+   * complete log or none. Other files in the folder are kept, because it may be a volume's mount point.
    */
   static async create(
     disk: Disk,
@@ -148,7 +149,7 @@ export class Wal {
     const building = join(folder, PREPARED_FILE);
     await disk.remove(building);
     const file = await disk.open(building, "create");
-    // Sparse, so that a first start is quick; later segments are reserved in the background.
+    // A sparse file keeps the first start fast. Later segments are preallocated in the background.
     await file.truncate(options.segmentBytes ?? SEGMENT_BYTES);
     await file.write([writer.bytes], 0);
     await file.datasync();
@@ -162,8 +163,9 @@ export class Wal {
   }
 
   /**
-   * Opens a log for appending and reads what it says after the snapshot `from`. A torn tail is cut. Any damage, a
-   * missing marker, a gap or a loss of committed entries is a WalError, and then nothing has been changed.
+   * Opens a log for appending, and returns its contents after the snapshot `from`. A torn tail is truncated.
+   * Corruption, a missing snapshot marker, a gap or a loss of committed entries throws a WalError and leaves the files
+   * unchanged.
    */
   static async open(
     disk: Disk,
@@ -176,7 +178,7 @@ export class Wal {
     const end = await replaySegments(disk, folder, needed, collector.visit);
     const contents = collector.finish(folder);
     const last = must(needed.at(-1));
-    // The head of a segment is synced before the segment gets its name: without it this is damage, not a torn write.
+    // A segment's header is synced before its rename, so a missing header is corruption, not a torn write.
     if (end.offset === 0) throw new WalError("the head is missing", join(folder, last.file));
     if (end.isTorn) await keepBroken(disk, join(folder, last.file));
     const file = await openTail(disk, join(folder, last.file), end, options.segmentBytes ?? SEGMENT_BYTES);
@@ -189,8 +191,8 @@ export class Wal {
   }
 
   /**
-   * Appends in the order of the calls. Whatever is handed over while a write is under way goes to disk in the
-   * next one, with a single sync. The promise resolves when it is written and, if wished, synced.
+   * Appends records in call order. Appends that arrive during a write are batched into the next write, with a single
+   * sync. Resolves once the records are written, and synced if `sync` is set.
    */
   append(append: WalAppend): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -200,7 +202,7 @@ export class Wal {
     });
   }
 
-  /** Removes segments that are not needed to read from a snapshot at `index` on, as etcd's ReleaseLockTo and purge. */
+  /** Deletes the segments that a replay from the snapshot at `index` does not need (etcd's ReleaseLockTo and purge). */
   async releaseBelow(index: Index): Promise<void> {
     const needed = segmentsFrom(this.#segments, index);
     if (needed === undefined || this.#keepReleasedSegments) return;
@@ -209,7 +211,7 @@ export class Wal {
     for (const segment of released) await this.#disk.remove(join(this.#folder, segment.file));
   }
 
-  /** Waits for what was handed over, syncs it and closes the files. */
+  /** Waits for the pending appends, syncs them and closes the files. */
   async close(): Promise<void> {
     while (this.#running) await this.#running;
     const failure = this.#failure;
@@ -220,7 +222,7 @@ export class Wal {
   }
 
   async #run(): Promise<void> {
-    // Everything that one turn of the caller appends belongs to one batch.
+    // Wait one microtask, so that everything the caller appends synchronously joins one batch.
     await Promise.resolve();
     let batch: Waiting[] = [];
     try {
@@ -236,7 +238,7 @@ export class Wal {
     }
   }
 
-  /** Encodes what is waiting, up to a named number of bytes. */
+  /** Encodes the waiting appends, up to MAX_BATCH_BYTES. */
   #nextBatch(): Waiting[] {
     let count = 0;
     this.#writer.clear();
@@ -250,7 +252,7 @@ export class Wal {
       this.#deferred = hardState ?? this.#deferred;
       return;
     }
-    // First: a snapshot's marker counts only if the log says that its index is committed.
+    // The deferred hard state goes first: a snapshot marker is valid only if the log shows its index as committed.
     if (this.#deferred) this.#encodeState(this.#deferred);
     if (snapshot) {
       this.#writer.snapshot(snapshot);
@@ -283,7 +285,7 @@ export class Wal {
     for (const { resolve } of batch) resolve();
     if (isFull) return this.#cut();
     if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
-    // Large batches would be written twice, for little gain.
+    // Large batches skip the allocation, which would write their blocks twice for little gain.
     if (this.#filledEnd - this.#offset < FILL_MARGIN_BYTES && bytes.length < FILL_MARGIN_BYTES) await this.#fill();
   }
 
@@ -293,7 +295,10 @@ export class Wal {
     if (this.#filledEnd > from) await this.#file.fillHole(from, this.#filledEnd - from);
   }
 
-  /** Goes on in a new segment. It gets its name only once its head is on disk, so a crash leaves it whole or unseen. */
+  /**
+   * Starts a new segment. It is renamed into place only after its header is synced, so a crash leaves it complete or
+   * invisible.
+   */
   async #cut(): Promise<void> {
     await this.#file.close();
     const name = segmentName(must(this.#segments.at(-1)).sequence + 1, this.#lastIndex + 1);
@@ -316,7 +321,7 @@ export class Wal {
   }
 }
 
-/** A copy of a segment as a torn write has left it, for whoever wants to look into it: `<segment>.broken`, as etcd's. */
+/** Saves a copy of a segment with a torn tail as `<segment>.broken` for later inspection, as etcd does. */
 async function keepBroken(disk: Disk, path: string): Promise<void> {
   const copy = `${path}.broken`;
   await disk.remove(copy);
@@ -326,7 +331,7 @@ async function keepBroken(disk: Disk, path: string): Promise<void> {
     await to.truncate(size);
     for (let at = 0; at < size; at += COPY_STEP_BYTES) {
       const bytes = await from.read(at, COPY_STEP_BYTES);
-      // What was only reserved stays a hole.
+      // Unwritten space stays a hole in the copy.
       if (!isZero(bytes, 0, bytes.length)) await to.write([bytes], at);
     }
     await to.datasync();
@@ -336,7 +341,7 @@ async function keepBroken(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** The last segment with zeros after its last good record: what a torn write has left must not meet new frames. */
+/** Opens the last segment and zeroes it after its last good record, so that a torn write cannot mix with new frames. */
 async function openTail(disk: Disk, path: string, end: LogEnd, segmentBytes: number): Promise<DiskFile> {
   const file = await disk.open(path, "existing");
   await file.truncate(end.offset);

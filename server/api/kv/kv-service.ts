@@ -24,7 +24,7 @@ import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 import { write } from "../write.ts";
 
-/** The KV service: reads at one revision, writes through the log. */
+/** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
 export function kvService(
   node: Node,
   access: Access,
@@ -72,7 +72,7 @@ export function kvService(
   };
 }
 
-/** Reads, and observes how long that took. */
+/** Runs a range read and records its duration. */
 function range(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   const startMs = node.clock.monotonicMs();
   return observing(
@@ -83,7 +83,7 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
   );
 }
 
-/** Observes how long a whole read takes, with the wait at its gate, if a metric shows that. */
+/** Records the duration of a whole read, including the wait for linearizability, if etcd 3.7's metrics are on. */
 function timed<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
   if (!node.machine.compatibility.hasLatencyMetrics) return read();
   const startMs = node.clock.monotonicMs();
@@ -117,7 +117,7 @@ async function observed<T>(answer: Promise<T>, observe: (isAnswered: boolean) =>
 
 function rangeNow(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
-  // Also small answers wait for a client that does not take them.
+  // The fast path is skipped for a client that is not reading its responses, so that small responses wait too.
   const point = call.consumer?.isBehind === true ? undefined : readPoint(node.machine.mvcc, request);
   return point ? completeHeader(node, point) : node.read(answerOf(node, request, call), call);
 }

@@ -68,8 +68,8 @@ interface Served {
 }
 
 /**
- * The client URLs. They are bound first, so that a used port ends the start before the disk is touched; connections
- * that come early wait until there is something to serve.
+ * Listens on the client URLs and routes each connection to gRPC or HTTP. The URLs are bound first, so that a port in
+ * use fails the start before the disk is touched. Connections that arrive early wait until the member serves.
  */
 export class ClientPort {
   /** What clients hold of the memory, on all URLs together. */

@@ -8,7 +8,10 @@ import type { PeerServer } from "./peer-server.ts";
 const LOOPBACK_LISTEN_MS = 300;
 const LISTEN_MS = 1200;
 
-/** Listens at the peer port until each running member that misses this one has called; resolves with their peer URLs. */
+/**
+ * Finds the running members that are trying to reach this one before it has started. Waits long enough for each of them
+ * to dial the peer port, and resolves with their peer URLs.
+ */
 export async function earlyCallers(
   config: Pick<Config, "initialAdvertisePeerUrls">,
   peerServer: Pick<PeerServer, "callers">,

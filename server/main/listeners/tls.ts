@@ -12,7 +12,10 @@ export interface MemberTls {
   readonly peer: PeerTlsSettings;
 }
 
-/** TLS as configured: from files, or by certificates made on the spot. Rejects with the file that is wrong. */
+/**
+ * Sets up TLS for the client and peer ports, from the configured files or with generated self-signed certificates.
+ * Rejects with an error that names the unusable file.
+ */
 export async function tlsOf(config: Config, logger: Logger): Promise<MemberTls> {
   const client = await filesOf(config, "client", config.clientTls, config.listenClientUrls, logger);
   const peer = await filesOf(config, "peer", config.peerTls, config.listenPeerUrls, logger);

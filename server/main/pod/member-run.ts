@@ -63,8 +63,9 @@ export interface MemberRunOptions {
 }
 
 /**
- * A member under the operator: from the look at its volume, by way of a permit if it needs one, to a node that serves.
- * The owner file is written before each step that others could notice (design decision 9).
+ * The lifecycle of an operator-managed member: it inspects the volume, waits for a permit if it needs one, starts the
+ * node and serves clients. The owner file is written before each step that other members could observe, so that a
+ * restart after a crash knows how far the member got.
  */
 export class MemberRun {
   readonly #options: MemberRunOptions;

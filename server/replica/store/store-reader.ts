@@ -11,24 +11,27 @@ import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { Turns } from "../turns.ts";
 
-/** Reads of one state. Several of them see the same as long as they ask for it by revision. */
+/** A group of reads that pins the store. They see the same data as long as they read at the same revision. */
 export interface HeldReads {
   run<T>(work: Fetching<T>, asker?: Asker): Promise<T>;
-  /** Whether a compaction or a snapshot waits for somebody to release theirs. */
+  /** Whether a compaction or a snapshot installation is waiting for pins to be released. */
   isInTheWay(): boolean;
-  /** Compactions and snapshots may go on. */
+  /** Releases the pin, so that compactions and snapshot installations can continue. */
   release(): void;
 }
 
-/** What a read goes on with. */
+/** The context in which a read continues. */
 interface Reading {
   readonly store: Store;
   readonly asker: Asker | undefined;
-  /** Waits for room; undefined: whoever reads has it. */
+  /** Waits for response memory. Undefined if the reader has already reserved it. */
   readonly claim?: (bytes: number) => Promise<void>;
 }
 
-/** Drives reads that pure code has worked out: gives them pauses, room for large answers, and the stored records that they ask for. */
+/**
+ * Runs the reads that pure code expresses as generators. It fetches the stored records that they ask for, reserves
+ * memory for large responses, and yields to the event loop between slices.
+ */
 export class StoreReader {
   readonly #replica: Replica;
   readonly #pins: Pins;
@@ -43,11 +46,11 @@ export class StoreReader {
   }
 
   /**
-   * Does a read to its end, or until whoever asked for it has gone; synchronous if it is short and memory holds what it needs.
-   * Rejects with the fault "canceled" then: thousands of reads that nobody wants would fill the memory.
+   * Runs a read to completion. Returns synchronously if the read is short and its data is in memory. Rejects with
+   * "canceled" once `asker` is canceled, because thousands of abandoned reads would fill the memory.
    */
   run<T>(work: Fetching<T>, asker?: Asker): T | Promise<T> {
-    // Small answers are many if nobody reads them.
+    // Even small responses add up if the client does not read them.
     const wait = asker?.consumer?.isBehind === true ? this.makeRoom(asker, SMALL_RESPONSE_BYTES) : undefined;
     return wait ? wait.then(() => this.#begin(work, asker)) : this.#begin(work, asker);
   }
@@ -66,12 +69,12 @@ export class StoreReader {
     return step.done ? step.value : this.#goOn(work, step, asker);
   }
 
-  /** Makes an answer that an entry has left to be made. */
+  /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
   resolve<T>(deferred: Deferred<T>, asker?: Asker): T | Promise<T> {
     return "value" in deferred ? deferred.value : this.run(made(deferred), asker);
   }
 
-  /** Begins reads that belong together: what is there now stays until they are released. */
+  /** Starts a group of reads. The current revisions stay readable until the group is released. */
   hold(): HeldReads {
     const release = this.#pins.pin();
     const { store } = this.#replica;
@@ -82,15 +85,15 @@ export class StoreReader {
     };
   }
 
-  /** The bytes of stored records. They exist: the caller has named them from the index. */
+  /** Fetches stored records. They must exist, because the caller found their revisions in the index. */
   async fetch(revisions: readonly RevisionKey[], store = this.#replica.store): Promise<readonly Uint8Array[]> {
     const rows = await store.getMany(revisions.map(rowKey));
     return rows.map((row) => must(row, "a record that the index names is in the store"));
   }
 
   /**
-   * What the read has named in its first turn, and will name, stays in the store until it is done: in that one, also if a snapshot
-   * puts another in its place.
+   * Continues a read that has yielded. A pin keeps the records that it has asked for, or will ask for, in the store. It
+   * keeps using that store even if a snapshot replaces it.
    */
   async #goOn<T>(work: Fetching<T>, first: IteratorResult<Needs, T>, asker: Asker | undefined): Promise<T> {
     const { store, machine } = this.#replica;
@@ -99,7 +102,7 @@ export class StoreReader {
     const claim = async (bytes: number): Promise<void> => {
       const wait = asker && this.makeRoom(asker, bytes);
       if (!wait) return;
-      // Compactions do not wait for clients that take no answers. What they have gone over cannot be read on.
+      // Unpin while waiting, so that a slow client cannot block a compaction. If one runs meanwhile, the read fails.
       unpin();
       try {
         await wait;
@@ -122,7 +125,8 @@ export class StoreReader {
     while (!step.done) {
       const needs = step.value;
       const records = typeof needs === "object" ? await this.fetch(needs, store) : undefined;
-      // A read claims room for its records, then for its answer. Both share a turn, or it would wait in the row with all its records.
+      // A read reserves memory for its records and then for its response. Both happen in one event-loop iteration, or
+      // the read would hold all its records while it waits in the queue.
       const isSameTurn: boolean = hasTurnLeft && typeof needs === "number";
       hasTurnLeft = !isSameTurn && typeof needs === "number";
       if (!records && !isSameTurn) await this.#turns.next(asker);
