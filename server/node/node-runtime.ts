@@ -308,8 +308,7 @@ export class NodeRuntime {
         onFatal: this.#world.onFatal,
       }),
       onOtherData: (isOutvoted) => {
-        // Exit if outvoted or empty. An empty member loses nothing, and must not bootstrap a cluster meant to be
-        // restored.
+        // An empty member exits too: it loses nothing, and must not bootstrap a cluster that was meant to be restored.
         if (isOutvoted || replica.machine.mvcc.currentRevision === 1) this.#world.onFatal(new DivergedHistoryError());
       },
     };

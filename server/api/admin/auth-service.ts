@@ -25,9 +25,8 @@ export interface AuthServiceOptions {
 const MAX_PASSWORD_BYTES = 72;
 
 /**
- * etcd's Auth service: users, roles and logins. Requests go through the Raft log, and the caller's permission is
- * checked when the entry is applied. The exceptions are `login`, which checks the password first, and AuthStatus where
- * it does not need the root role.
+ * etcd's Auth service: users, roles and logins. Nearly all requests go through the Raft log, and the caller's
+ * permission is checked when the entry is applied. Authenticate is handled by `login`.
  */
 export function authService({ node, access, hasher }: AuthServiceOptions): Implementation<typeof Auth> {
   const through = <T extends ResponseMessage>(call: CallContext, command: Command): Promise<T> => {

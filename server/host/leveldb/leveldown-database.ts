@@ -15,7 +15,10 @@ export interface DatabaseOptions {
   readonly compression?: boolean;
 }
 
-/** Opens or creates a LevelDB; it holds an fcntl lock on its LOCK file until it is closed or the process ends. */
+/**
+ * Opens or creates a LevelDB database through the leveldown binding. LevelDB holds an fcntl lock on its LOCK file until
+ * the database is closed or the process exits.
+ */
 export async function openDatabase(location: string, options: DatabaseOptions): Promise<LevelDown> {
   // It would turn whatever is no Buffer into text, while its native part takes any array of bytes.
   const database = Object.assign(leveldown(location), { _serializeKey: asItIs, _serializeValue: asItIs });

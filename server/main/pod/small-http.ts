@@ -8,7 +8,7 @@ const BODY_TIMEOUT_MS = 10_000;
 /** Beyond this the connection is cut. */
 const MAX_READ_BYTES = 1024 * 1024;
 
-/** A request and its answer in plain values: whoever answers may be in another thread. */
+/** An HTTP request as plain data. */
 export interface SmallRequest {
   readonly method: string;
   readonly path: string;
