@@ -1,15 +1,40 @@
 import { defineConfig } from "vitest/config";
 import { LONG_SIMULATIONS } from "./tools/suites.ts";
 
+/**
+ * Tests of the modules that get their clock, disk and network as arguments. They leave nothing behind in their
+ * process, so they share it, and each module is loaded and compiled once.
+ */
+const SHARING_A_PROCESS = [
+  "test/unit/{api,apply,auth,backend,base,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
+  "test/unit/{proto,raft,replica,scheduling,snapshot,volume,wal}/**/*.test.ts",
+  "test/unit/operator/{plan,resources,types}/**/*.test.ts",
+  "test/simulation/{raft,cluster}/**/*.test.ts",
+];
+
+const common = {
+  // Ends what hangs; how fast a machine is does not fail a test.
+  testTimeout: 120_000,
+  expect: { poll: { timeout: 20_000, interval: 20 } },
+  pool: "forks",
+};
+
 /** `npm test`: needs Node alone, and judges no real time. test/tidy keeps it so. */
 export default defineConfig({
   test: {
-    include: ["test/unit/**/*.test.ts", "test/simulation/**/*.test.ts"],
-    exclude: [...LONG_SIMULATIONS],
-    // Ends what hangs; how fast a machine is does not fail a test.
-    testTimeout: 120_000,
-    expect: { poll: { timeout: 20_000, interval: 20 } },
-    pool: "forks",
     maxWorkers: 2,
+    projects: [
+      {
+        test: { ...common, name: "shared", isolate: false, include: SHARING_A_PROCESS, exclude: [...LONG_SIMULATIONS] },
+      },
+      {
+        test: {
+          ...common,
+          name: "isolated",
+          include: ["test/{unit,simulation}/**/*.test.ts"],
+          exclude: [...LONG_SIMULATIONS, ...SHARING_A_PROCESS],
+        },
+      },
+    ],
   },
 });

@@ -32,13 +32,12 @@ export const SUITES = {
   standstills: "test/integration/standstills.ts",
 } as const;
 
-/** Simulations that search many states or years. They need Node alone, but take too long for `npm test`. */
+/** Simulations that search many states or run the whole operator. They need Node alone, but take too long for `npm test`. */
 export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/cluster/cluster-simulation.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
   "test/simulation/operator/planted-bugs.test.ts",
-  "test/simulation/operator/controllers/certificate-years.test.ts",
-  "test/simulation/operator/controllers/failpoints.test.ts",
+  "test/simulation/operator/controllers/**/*.test.ts",
 ];
 
 /** The command of a suite. */
