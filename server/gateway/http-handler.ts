@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/admin/health-checks.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 import type { HttpHandler } from "./access-control.ts";
 
 /** Node takes seconds for a query of a megabyte. */
@@ -56,7 +56,7 @@ async function answer(sources: Sources, request: IncomingMessage, response: Serv
       if (!isGet(request, response)) return;
       const { contentType, text } = await sources.metrics();
       // All who have asked meanwhile get it at once.
-      await roomInTurn();
+      await requestWork.next();
       send(response, 200, contentType, text);
       return;
     }

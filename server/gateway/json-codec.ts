@@ -1,7 +1,7 @@
 import { messageOf } from "../base/message-of.ts";
 import { outlineOf } from "../proto/message-walk.ts";
 import type { BoundMethod } from "../rpc/service.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { bytesOfJson, jsonOfBytes } from "./json-messages.ts";
 import { JsonThread, type JsonAsker } from "./json-thread.ts";
@@ -26,7 +26,7 @@ export async function decodeRequest(
   onDecoded?: (bytes: number) => void,
 ): Promise<unknown> {
   const isHere = text.length <= MAX_HERE && text.split("{", MAX_OBJECTS_HERE + 1).length <= MAX_OBJECTS_HERE;
-  if (isHere && text.length >= WAITS_FROM) await roomInTurn();
+  if (isHere && text.length >= WAITS_FROM) await requestWork.next();
   const bytes = isHere ? parse(input, text) : await parseElsewhere(input.typeName, text, asker);
   if (bytes.length > maxBytes) {
     const sizes = `${String(bytes.length)} vs. ${String(maxBytes)}`;
@@ -45,7 +45,9 @@ export function answerJson(method: BoundMethod, response: unknown, asker?: JsonA
 /** The same for an answer that is encoded already. */
 export function encodedJson({ output }: BoundMethod, bytes: Uint8Array, asker?: JsonAsker): string | Promise<string> {
   if (bytes.length > MAX_HERE) return jsonElsewhere(output.typeName, bytes, asker);
-  return bytes.length < WAITS_FROM ? jsonOfBytes(output, bytes) : roomInTurn().then(() => jsonOfBytes(output, bytes));
+  return bytes.length < WAITS_FROM
+    ? jsonOfBytes(output, bytes)
+    : requestWork.next().then(() => jsonOfBytes(output, bytes));
 }
 
 function parse(input: BoundMethod["input"], text: string): Uint8Array {

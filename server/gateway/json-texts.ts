@@ -1,5 +1,5 @@
 import type { CallMemory } from "../memory/call-memory.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 import { JsonValues } from "./json-values.ts";
 
 /** JSON costs up to this much more than the message that it says: base64, names, numbers as text. */
@@ -30,7 +30,7 @@ export async function* jsonTexts(
     memory.keep(Math.max(0, held - counted));
     counted = Math.max(held, counted);
     for (let at = 0; at < piece.length; at += SLICE_LENGTH) {
-      if (piece.length >= WAITS_FROM) await roomInTurn();
+      if (piece.length >= WAITS_FROM) await requestWork.next();
       yield* values.push(piece.slice(at, at + SLICE_LENGTH));
     }
   }

@@ -7,8 +7,10 @@ import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
+import { InputScheduler, type InputOwner } from "../scheduling/input-scheduler.ts";
+import { CONNECTION_INPUT_MS } from "../scheduling/limits.ts";
 import { after } from "../timers/after.ts";
-import { InputTurns, SHARE_MS, type InputOwner } from "./input-turns.ts";
+import { eventLoop } from "../timers/event-loop.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** The most requests, or parts of requests, that one connection may process in one event-loop iteration. */
@@ -23,7 +25,7 @@ const GOODBYE_MS = 1000;
 /** How long a client has to read that last response. */
 const LAST_ANSWER_MS = 30_000;
 
-const turns = new InputTurns();
+const scheduler = new InputScheduler(eventLoop);
 
 export interface SessionParts<Owner> {
   readonly socket: Socket;
@@ -41,7 +43,7 @@ export interface SessionParts<Owner> {
 export class Http2Session<Owner> implements InputOwner {
   readonly socket: Socket;
   readonly streams: Streams<Owner>;
-  isDear = false;
+  isExpensive = false;
   readonly #connection: Connection<Owner>;
   readonly #memory: ClientMemory;
   readonly #account: ConnectionAccount;
@@ -124,9 +126,9 @@ export class Http2Session<Owner> implements InputOwner {
 
   #advance(isItsTurn = false): void {
     const nowMs = performance.now();
-    if (!this.#isWaiting && !isItsTurn && !turns.hasRoom(nowMs)) {
+    if (!this.#isWaiting && !isItsTurn && !scheduler.hasTime(nowMs)) {
       this.#isWaiting = true;
-      turns.wait(this);
+      scheduler.wait(this);
     }
     const isStopped = this.#isWaiting;
     const isBehind = isStopped || this.#readShare(nowMs);
@@ -143,10 +145,10 @@ export class Http2Session<Owner> implements InputOwner {
 
   /** Processes this connection's share of input for one event-loop iteration. Returns true if input remains. */
   #readShare(startMs: number): boolean {
-    this.isDear = false;
-    for (let events = 0; events < MAX_EVENTS_A_TURN && !this.isDear; events++) {
+    this.isExpensive = false;
+    for (let events = 0; events < MAX_EVENTS_A_TURN && !this.isExpensive; events++) {
       if (!this.#connection.advance(startMs, 1)) return false;
-      this.isDear = performance.now() - startMs >= SHARE_MS;
+      this.isExpensive = performance.now() - startMs >= CONNECTION_INPUT_MS;
     }
     return true;
   }

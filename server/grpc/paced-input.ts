@@ -1,7 +1,7 @@
 import type { Readable } from "node:stream";
 import { Fifo } from "../base/fifo.ts";
 import { bufferedInput } from "../ports/buffered-input.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 
 /** What a connection may bring into one turn of the event loop without waiting, and what all of them may. */
 const FREE_BYTES = 4096;
@@ -38,7 +38,7 @@ export function paceInput(socket: Readable): void {
     push(rest && rest.subarray(0, SLICE_BYTES));
   };
   const passSoon = (): void => {
-    if (!isComing) void roomInTurn().then(passSlice);
+    if (!isComing) void requestWork.next().then(passSlice);
     isComing = true;
   };
   Object.assign(socket, {

@@ -1,9 +1,9 @@
 import type { CallMemory } from "../memory/call-memory.ts";
 import { messageOf } from "../base/message-of.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { MessageReader, PREFIX_BYTES } from "./message-reader.ts";
-import { unpack } from "./unpack.ts";
+import { decompress } from "./decompress.ts";
 
 /** Who takes the messages of a call. */
 export interface MessageEvents {
@@ -76,7 +76,7 @@ export class RequestMessages {
     this.#sliceBytes = 0;
     return new Promise((resolve) => {
       this.#stopWaiting = resolve;
-      void roomInTurn().then(resolve);
+      void requestWork.next().then(resolve);
     });
   }
 
@@ -88,7 +88,7 @@ export class RequestMessages {
     }
     // One after the other: small messages may become large ones.
     this.#tellLater(async () => {
-      const result = isCompressed ? await this.#unpack(message) : message;
+      const result = isCompressed ? await this.#decompress(message) : message;
       if (result instanceof RpcError) {
         this.#end(result);
         return;
@@ -105,7 +105,7 @@ export class RequestMessages {
   }
 
   /** Also what it throws is a result: it may have to wait for its turn. */
-  async #unpack(message: Uint8Array): Promise<Uint8Array | RpcError | undefined> {
+  async #decompress(message: Uint8Array): Promise<Uint8Array | RpcError | undefined> {
     const encoding = this.#encoding;
     if (encoding === "identity")
       return new RpcError(Code.INTERNAL, "grpc: compressed flag set with identity or empty encoding");
@@ -117,7 +117,7 @@ export class RequestMessages {
     const givingUp = new AbortController();
     this.#stopWaiting = () => givingUp.abort();
     try {
-      return await unpack(message, this.#maxBytes, givingUp.signal);
+      return await decompress(message, this.#maxBytes, givingUp.signal);
     } catch (error) {
       const code = error instanceof RangeError ? Code.RESOURCE_EXHAUSTED : Code.INTERNAL;
       return new RpcError(code, `grpc: failed to decompress the message: ${messageOf(error)}`, { cause: error });

@@ -2,10 +2,11 @@ import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import { guardSocket, remoteOf } from "../ports/guard-socket.ts";
-import { TurnRow } from "../rpc/room-in-turn.ts";
+import { HANDSHAKES, SHORT_WORK } from "../scheduling/limits.ts";
+import { WorkQueue } from "../scheduling/work-queue.ts";
+import { eventLoop } from "../timers/event-loop.ts";
 import type { ConnectionShare } from "./connection-share.ts";
 import { firstBytes, HUNG_UP } from "./first-bytes.ts";
-import { HandshakeRow } from "./handshake-row.ts";
 import { boundTo, type ListenTarget } from "./listen-target.ts";
 import { TLS_BYTES } from "../memory/limits.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
@@ -49,9 +50,9 @@ export interface ListenerOptions {
 export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();
-  readonly #handshakes = new HandshakeRow();
-  /** Those that have spoken. It is not the row of requests: a flood of them keeps no peer and no other client from connecting. */
-  readonly #arrivals = new TurnRow();
+  readonly #handshakes = new WorkQueue(eventLoop, HANDSHAKES);
+  /** New connections do not wait in `requestWork`, so that a flood of requests cannot keep peers or clients from connecting. */
+  readonly #arrivals = new WorkQueue(eventLoop, SHORT_WORK);
   #isStopped = false;
 
   constructor(protocols: Protocols, tls: ListenerTls | undefined, { alsoPlain = false }: ListenerOptions = {}) {
@@ -99,9 +100,14 @@ export class SharedListener {
     if (alsoPlain && first[0] !== TLS_HANDSHAKE) return this.#serve(plain, protocols, tls);
     const remote = remoteOf(plain);
     const account = protocols.accounts?.of(plain);
+    const connection = {
+      get isCancelled(): boolean {
+        return plain.destroyed;
+      },
+    };
     const turn = (bytes: number): Promise<void> => {
       account?.add(HANDSHAKE_COPIES * bytes, 0);
-      return this.#handshakes.turn(plain);
+      return this.#handshakes.next(connection, plain.remoteAddress);
     };
     await turn(first.length);
     // Node has gone on reading meanwhile.
@@ -139,7 +145,7 @@ export class SharedListener {
       socket.destroy();
       return;
     }
-    await this.#arrivals.room();
+    await this.#arrivals.next();
     protocols.accounts?.release(socketBeneath(socket));
     if (protocol !== undefined && !socket.destroyed) protocols[protocol](socket);
   }

@@ -1,5 +1,5 @@
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import { roomInTurn } from "../rpc/room-in-turn.ts";
+import { requestWork } from "../scheduling/request-work.ts";
 import { requestBytes, type BoundMethod, type Decoding } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
@@ -73,7 +73,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
       const { decodedBytes, slices } = decode(bytes);
       this.memory.keep(decodedBytes);
       while (step?.done !== true) {
-        await roomInTurn();
+        await requestWork.next();
         if (this.isCancelled) return;
         step = slices.next();
       }

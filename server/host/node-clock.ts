@@ -1,22 +1,17 @@
 import { uptime } from "node:os";
 import type { Clock } from "../ports/clock.ts";
 import { after, every } from "../timers/after.ts";
+import { eventLoop } from "../timers/event-loop.ts";
 import { outsideClientWork } from "./process-guard.ts";
-
-/** Runs after the poll phase: all that the sockets had to say in this turn is in by then. */
-function nextTurn(run: () => void): void {
-  setImmediate(run);
-}
 
 /** The clock of this machine and the turns of Node's event loop. */
 export const nodeClock: Clock = {
-  monotonicMs: () => performance.now(),
+  ...eventLoop,
   unixMs: () => Date.now(),
   // Uptime goes on while a machine is suspended, and the monotonic clock does not; nobody sets either of them.
   suspendedMs: () => uptime() * 1000 - Number(process.hrtime.bigint()) / 1e6,
   after,
   every,
-  nextTurn,
 };
 
 /** The same for what a member does for everybody: a client whose request sets off a timer or a turn does not own it. */
@@ -25,6 +20,6 @@ export const memberClock: Clock = {
   after: (delayMs, run) => outsideClientWork(after, delayMs, run),
   every: (periodMs, run) => outsideClientWork(every, periodMs, run),
   nextTurn: (run) => {
-    outsideClientWork(nextTurn, run);
+    outsideClientWork(eventLoop.nextTurn, run);
   },
 };

@@ -81,7 +81,7 @@ export class NodeRuntime {
     this.#versions = new VersionMonitor({ ...shared, log: this.#log });
     this.#leases = new LeaseKeeper({
       ...shared,
-      turns: this.#state.turns,
+      workQueue: this.#state.workQueue,
       tallies: this.#state.tallies,
       electionTimeoutMs: this.#requests.electionTimeoutMs,
       requestTimeoutMs: this.#requests.requestTimeoutMs,

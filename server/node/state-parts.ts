@@ -15,13 +15,14 @@ import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
 import { StoreFlusher } from "../replica/store/store-flusher.ts";
 import { StoreReader } from "../replica/store/store-reader.ts";
-import { Turns } from "../replica/turns.ts";
+import { SLICED_WORK } from "../scheduling/limits.ts";
+import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients or peers. */
 export interface StateParts {
   readonly applied: AppliedIndex;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly flusher: StoreFlusher;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
@@ -50,17 +51,17 @@ export function makeStateParts(
   const applied = new AppliedIndex(recovered.log.appliedIndex);
   const pins = new Pins();
   const views = new Pins();
-  const turns = new Turns(clock);
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { tallies = new NodeTallies() } = world;
   const flusher = new StoreFlusher(replica, clock, onFailure, tallies);
-  const reads = { replica, flusher, pins, views, turns, tallies };
+  const reads = { replica, flusher, pins, views, workQueue, tallies };
   const hashing = new Hashing(reads);
   return {
     applied,
-    turns,
+    workQueue,
     flusher,
-    reader: new StoreReader(replica, pins, turns, new ResponseBudget(config, clock, logger)),
-    watchers: new Watchers({ replica, flusher, pins, turns, clock, onFailure }),
+    reader: new StoreReader(replica, pins, workQueue, new ResponseBudget(config, clock, logger)),
+    watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
     hashing,
     tallies,
     openReads: () => pins.count + views.count,
@@ -84,13 +85,13 @@ export function makeStateParts(
     indexSaver: new IndexSaver({
       replica,
       flusher,
-      turns,
+      workQueue,
       clock,
       logger,
       onFailure,
       leastRecords: config.savedIndexRecords,
     }),
-    snapshots: new SnapshotSource({ replica, flusher, views, turns, clock, logger, tallies }),
+    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, clock, logger, tallies }),
     installer: new SnapshotInstaller({
       disk,
       folder,

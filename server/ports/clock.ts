@@ -16,3 +16,6 @@ export interface Clock {
   /** Runs once everything that arrived in this turn of the event loop has been handled. */
   nextTurn(run: () => void): void;
 }
+
+/** The part of a clock that schedulers use. */
+export type LoopClock = Pick<Clock, "monotonicMs" | "nextTurn">;

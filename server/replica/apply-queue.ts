@@ -14,13 +14,13 @@ import { EntryType, type ConfChange, type ConfChangeV2, type Entry } from "../pr
 import type { AppliedIndex } from "./applied-index.ts";
 import { NodeTallies } from "./node-tallies.ts";
 import { nextTurn } from "../ports/pause.ts";
+import { APPLY_SLICE_MS } from "../scheduling/limits.ts";
+import { TimeSlice } from "../scheduling/time-slice.ts";
 import type { Proposals } from "./proposals.ts";
 import type { Replica } from "../volume/replica.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";
 import type { StoreReader } from "./store/store-reader.ts";
 
-/** Applying yields to the event loop after this long, so that a long batch does not delay heartbeats and responses. */
-const SLICE_MS = 4;
 /**
  * A larger entry takes milliseconds to decode. The queue yields first, so that pending output is sent, above all the
  * commit index for the followers.
@@ -66,6 +66,9 @@ export class ApplyQueue {
   readonly #options: ApplyQueueOptions;
   readonly #tallies: NodeTallies;
   readonly #batches = new Fifo<ApplyBatch>();
+  readonly #batchSlice: TimeSlice;
+  /** For the work within one large entry. */
+  readonly #entrySlice: TimeSlice;
   #isRunning = false;
   #isPaused = false;
   #idleWaiters: (() => void)[] = [];
@@ -73,6 +76,8 @@ export class ApplyQueue {
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
     this.#tallies = options.tallies ?? new NodeTallies();
+    this.#batchSlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
+    this.#entrySlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
   }
 
   push(batch: ApplyBatch): void {
@@ -106,7 +111,7 @@ export class ApplyQueue {
   /** Applies the queued batches. It does not await while the data is in memory and the time slice lasts. */
   async #drain(): Promise<void> {
     const { clock, flusher, applied, onBatchApplied } = this.#options;
-    let sliceStartMs = clock.monotonicMs();
+    this.#batchSlice.start();
     let sinceLook = 0;
     for (let batch = this.#batches.peek(); batch !== undefined; batch = this.#batches.peek()) {
       for (const entry of batch.entries) {
@@ -120,9 +125,7 @@ export class ApplyQueue {
         if (flusher.isOverfull) await flusher.flush();
         if (++sinceLook < CLOCK_EVERY) continue;
         sinceLook = 0;
-        if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;
-        await nextTurn(clock);
-        sliceStartMs = clock.monotonicMs();
+        if (this.#batchSlice.isOver) await this.#batchSlice.next();
       }
       this.#batches.take();
       flusher.onApplied();
@@ -170,16 +173,13 @@ export class ApplyQueue {
 
   /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
   async #goOn(work: Work, applying: Fetching<Outcome>, first: IteratorResult<Needs, Outcome>): Promise<void> {
-    const { clock, reader } = this.#options;
-    let sliceStartMs = clock.monotonicMs();
+    const { reader } = this.#options;
+    this.#entrySlice.start();
     let step = first;
     while (!step.done) {
       // Responses are built later, so applying never waits for the response memory budget.
       const records = typeof step.value === "object" ? await reader.fetch(step.value) : undefined;
-      if (!records && clock.monotonicMs() - sliceStartMs >= SLICE_MS) {
-        await nextTurn(clock);
-        sliceStartMs = clock.monotonicMs();
-      }
+      if (!records && this.#entrySlice.isOver) await this.#entrySlice.next();
       try {
         step = applying.next(records);
       } catch (error) {
@@ -218,13 +218,8 @@ export class ApplyQueue {
   }
 
   async #inSlices(work: Slices<void>): Promise<void> {
-    const { clock } = this.#options;
-    let sliceStartMs = clock.monotonicMs();
-    while (work.next().done !== true) {
-      if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;
-      await nextTurn(clock);
-      sliceStartMs = clock.monotonicMs();
-    }
+    this.#entrySlice.start();
+    while (work.next().done !== true) if (this.#entrySlice.isOver) await this.#entrySlice.next();
   }
 
   #answer({ request }: Work, outcome: Outcome): void {

@@ -11,7 +11,7 @@ import { NodeTallies } from "./node-tallies.ts";
 import { pause } from "../ports/pause.ts";
 import type { Asker } from "./proposals.ts";
 import type { Command } from "./command.ts";
-import type { Turns } from "./turns.ts";
+import type { WorkQueue } from "../scheduling/work-queue.ts";
 import type { Replica } from "../volume/replica.ts";
 
 /** How often expired leases are looked for, and how many may be revoked each time: 1000 a second (etcd's lessor). */
@@ -41,7 +41,7 @@ export interface LeaseKeeperOptions {
   /** Resolves once this member has applied everything that the cluster had committed when it was called. */
   readonly catchUp: () => Promise<void>;
   readonly clock: Clock;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly calls: PeerCalls;
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
@@ -154,9 +154,9 @@ export class LeaseKeeper {
 
   /** As `timeToLive`, on the leader only. Faults: lease-not-found, not-primary-lessor, timeout-wait-applied. */
   async timeToLiveHere(id: LeaseId, withKeys: boolean): Promise<LeaseTimeToLive> {
-    const { replica, clock, turns } = this.#options;
+    const { replica, clock, workQueue } = this.#options;
     await this.#inOffice(id);
-    if (withKeys) while (replica.machine.lessor.isChanging) await turns.next();
+    if (withKeys) while (replica.machine.lessor.isChanging) await workQueue.next();
     const { lessor } = replica.machine;
     if (!lessor.isPrimary) throw new DomainError("not-primary-lessor");
     const lease = lessor.lookup(id);
@@ -166,7 +166,7 @@ export class LeaseKeeper {
       id,
       ttl: Math.floor(Math.max(remainingMs, 0) / 1000),
       grantedTtl: lease.ttlSeconds,
-      keys: withKeys ? await turns.run(lessor.keysOf(id)) : [],
+      keys: withKeys ? await workQueue.run(lessor.keysOf(id)) : [],
     };
   }
 

@@ -6,7 +6,7 @@ import type { EntryOutcome, PeerCalls } from "../ports/network.ts";
 import { decodeRenewed, decodeTimeToLive, encodeRenewal, encodeTimeToLiveQuestion } from "./lease-messages.ts";
 import { APPLIED_HEADER, APPLIED_TERM_HEADER, ENTRY_PREFIX } from "./peer-paths.ts";
 import { headerOf, parseHexId } from "./network-identity.ts";
-import { CallLane } from "./call-lane.ts";
+import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerAnswer, PeerClient } from "./peer-client.ts";
 import { faultIn } from "./peer-fault-texts.ts";
 import { parseHashKv, parseMembers, parseVersion } from "./peer-json.ts";
@@ -93,12 +93,12 @@ interface Question {
 /** Asks the URLs of one peer in turn, each with its share of the time; the first answer counts. */
 function asker(client: PeerClient, clock: Clock) {
   /** By URL: there are as many as members have had. */
-  const lanes = new Map<string, CallLane>();
-  const callInLane = async (call: PeerCall): Promise<PeerAnswer> => {
-    const lane = lanes.get(call.url) ?? new CallLane(clock);
-    lanes.set(call.url, lane);
+  const limiters = new Map<string, CallLimiter>();
+  const limitedCall = async (call: PeerCall): Promise<PeerAnswer> => {
+    const limiter = limiters.get(call.url) ?? new CallLimiter(clock);
+    limiters.set(call.url, limiter);
     const deadlineMs = clock.monotonicMs() + call.timeoutMs;
-    return lane.run(deadlineMs, () =>
+    return limiter.run(deadlineMs, () =>
       client.call({ ...call, timeoutMs: Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs())) }),
     );
   };
@@ -115,7 +115,7 @@ function asker(client: PeerClient, clock: Clock) {
     for (const [i, url] of urls.entries()) {
       const shareMs = (deadlineMs - clock.monotonicMs()) / (urls.length - i);
       try {
-        const answer = await callInLane({ ...call, url, timeoutMs: Math.ceil(shareMs) });
+        const answer = await limitedCall({ ...call, url, timeoutMs: Math.ceil(shareMs) });
         if (answer.status === 200) return readOrName(answer, read, `${method} ${url}${path}`);
         const fault = faultOf?.(answer);
         if (fault) throw fault;

@@ -7,7 +7,7 @@ import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import { freeBytes } from "../disk/free-space.ts";
-import { Gate } from "../gate.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import { HeldFiles } from "./held-files.ts";
 import { keepHistory } from "./keep-history.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
@@ -85,7 +85,7 @@ export async function openLeveldownStore(folder: string, care?: StoreCare): Prom
 class LeveldownStore implements Store {
   readonly #folder: string;
   readonly #care: StoreCare | undefined;
-  readonly #reads = new Gate(MAX_CONCURRENT_READS);
+  readonly #reads = new Semaphore(MAX_CONCURRENT_READS);
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
   #heldFiles: HeldFiles | undefined;

@@ -10,7 +10,7 @@ import type { Pins } from "../store/pins.ts";
 import { MEMBER_ITSELF, type Asker } from "../proposals.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** Bytes hashed in one turn of the event loop. */
 const SLICE_BYTES = 256 * 1024;
@@ -21,7 +21,7 @@ export interface HashingOptions {
   readonly pins: Pins;
   /** Held while a view of the store is read. */
   readonly views: Pins;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly tallies?: NodeTallies | undefined;
 }
 
@@ -79,9 +79,9 @@ export class Hashing {
 
   /** HashKV at a point whose rows the caller holds back from deletion. Undefined: a snapshot has replaced them. Fault: compacted. */
   async hashAt(point: HashPoint, asker: Asker = MEMBER_ITSELF): Promise<HashKvResult | undefined> {
-    const { replica, flusher, turns } = this.#options;
+    const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
-    const keep = await turns.run(machine.mvcc.keepSlices(point));
+    const keep = await workQueue.run(machine.mvcc.keepSlices(point));
     await flusher.flush();
     const { from } = bucketRange("key");
     const to = bucketRange("key", encodeRevision(point.revision + 1, 0, false)).from;

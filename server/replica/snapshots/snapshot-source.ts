@@ -13,7 +13,7 @@ import type { Pins } from "../store/pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** Rows read from the store in one turn of the event loop. */
 const SLICE_BYTES = 256 * 1024;
@@ -36,7 +36,7 @@ export interface SnapshotSourceOptions {
   readonly flusher: StoreFlusher;
   /** Held while a view of the store is read. */
   readonly views: Pins;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tallies?: NodeTallies | undefined;
@@ -114,7 +114,7 @@ export class SnapshotSource {
       const rows = await scan.next(SLICE_BYTES);
       if (rows.length === 0) return;
       yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));
-      await this.#options.turns.next();
+      await this.#options.workQueue.next();
     }
   }
 }

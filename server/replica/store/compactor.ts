@@ -9,7 +9,7 @@ import { nextTurn, pause } from "../../ports/pause.ts";
 import type { Pins } from "./pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** What compactions may delete while a snapshot or a hash is being read. Beyond it they wait for that read. */
 const MAX_BYTES_UNDER_VIEWS = 16 * 1024 * 1024;
@@ -21,7 +21,7 @@ export interface CompactorOptions {
   /** Snapshots and hashes that are being read. The store keeps the rows that are deleted under them in memory. */
   readonly views: Pins;
   readonly hashing: Hashing;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Rows deleted in one go, and the pause after that (`--compaction-batch-limit`, `--compaction-sleep-interval`). */
@@ -92,7 +92,7 @@ export class Compactor {
   }
 
   async #compact(job: CompactionJob): Promise<void> {
-    const { replica, pins, turns, clock, logger, batchLimit, pauseMs } = this.#options;
+    const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
     const { machine } = replica;
     // Reads that began before the compaction may still name rows that go. The answers to the entries just before it begin in this turn.
@@ -119,7 +119,7 @@ export class Compactor {
       sincePause += rows.length;
       this.#options.flusher.onApplied();
       if (sincePause < batchLimit) {
-        await turns.next();
+        await workQueue.next();
         sliceStartMs = clock.monotonicMs();
         continue;
       }

@@ -13,7 +13,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Replica } from "../../volume/replica.ts";
 import { headRow, pageKey, readSavedIndexHead, type SavedIndexHead } from "../../volume/saved-index.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** Keys that are put on pages in one turn of the event loop. */
 const SLICE_KEYS = 1000;
@@ -29,7 +29,7 @@ const REST_MS = 10_000;
 export interface IndexSaverOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
-  readonly turns: Turns;
+  readonly workQueue: WorkQueue;
   readonly clock: Clock;
   readonly logger: Logger;
   /** With fewer records a start is quick without it; a quarter as many new ones are added to it, at least. */
@@ -97,7 +97,7 @@ export class IndexSaver {
   }
 
   async #write({ mvcc, lessor }: StateMachine, store: Store, isInvalid: () => boolean): Promise<Outcome> {
-    const { flusher, turns, clock, logger } = this.#options;
+    const { flusher, workQueue, clock, logger } = this.#options;
     const startMs = clock.monotonicMs();
     const { currentRevision: revision, compactRevision, unsavedRecords, records } = mvcc;
     const before = await readSavedIndexHead(store);
@@ -108,7 +108,7 @@ export class IndexSaver {
       if (page) {
         if (!(await store.hasRoomFor(page.length))) return "given up";
         await store.write([{ key: pageKey(base.place, pages++), value: page }], { sync: true });
-      } else await turns.next();
+      } else await workQueue.next();
       if (isInvalid()) return "given up";
     }
     // What the pages say of leases may be newer than the revision: the store has to be as far.

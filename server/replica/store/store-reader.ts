@@ -9,7 +9,7 @@ import type { Pins } from "./pins.ts";
 import type { Asker } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../volume/replica.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** A group of reads that pins the store. They see the same data as long as they read at the same revision. */
 export interface HeldReads {
@@ -35,13 +35,13 @@ interface Reading {
 export class StoreReader {
   readonly #replica: Replica;
   readonly #pins: Pins;
-  readonly #turns: Turns;
+  readonly #workQueue: WorkQueue;
   readonly #budget: ResponseBudget;
 
-  constructor(replica: Replica, pins: Pins, turns: Turns, budget: ResponseBudget) {
+  constructor(replica: Replica, pins: Pins, workQueue: WorkQueue, budget: ResponseBudget) {
     this.#replica = replica;
     this.#pins = pins;
-    this.#turns = turns;
+    this.#workQueue = workQueue;
     this.#budget = budget;
   }
 
@@ -129,7 +129,7 @@ export class StoreReader {
       // the read would hold all its records while it waits in the queue.
       const isSameTurn: boolean = hasTurnLeft && typeof needs === "number";
       hasTurnLeft = !isSameTurn && typeof needs === "number";
-      if (!records && !isSameTurn) await this.#turns.next(asker);
+      if (!records && !isSameTurn) await this.#workQueue.next(asker);
       if (typeof needs === "number") await claim?.(needs);
       if (asker?.isCancelled) throw new DomainError("canceled");
       step = work.next(records);

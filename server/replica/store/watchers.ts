@@ -12,7 +12,7 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Pins, Unpin } from "./pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
-import type { Turns } from "../turns.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** Watchers that catch up in one pass over the history (etcd's maxWatchersPerSync). */
 const WATCHERS_PER_PASS = 512;
@@ -114,7 +114,7 @@ export class Watchers {
   readonly #replica: Replica;
   readonly #flusher: StoreFlusher;
   readonly #pins: Pins;
-  readonly #turns: Turns;
+  readonly #workQueue: WorkQueue;
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   readonly #all = new Set<Watcher>();
@@ -132,14 +132,14 @@ export class Watchers {
     readonly replica: Replica;
     readonly flusher: StoreFlusher;
     readonly pins: Pins;
-    readonly turns: Turns;
+    readonly workQueue: WorkQueue;
     readonly clock: Clock;
     readonly onFailure: (error: unknown) => void;
   }) {
     this.#replica = options.replica;
     this.#flusher = options.flusher;
     this.#pins = options.pins;
-    this.#turns = options.turns;
+    this.#workQueue = options.workQueue;
     this.#clock = options.clock;
     this.#onFailure = options.onFailure;
   }
@@ -296,7 +296,7 @@ export class Watchers {
           return [...reading];
         }
         for (const _ of events.take(rows)) {
-          await this.#turns.next();
+          await this.#workQueue.next();
           if (generation !== this.#generation) return [];
         }
       }

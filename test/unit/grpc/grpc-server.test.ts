@@ -10,7 +10,7 @@ import type { GrpcServerOptions } from "../../../server/grpc/grpc-server-options
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
 import { SharedListener } from "../../../server/grpc/shared-listener.ts";
 import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
-import { unpack } from "../../../server/grpc/unpack.ts";
+import { decompress } from "../../../server/grpc/decompress.ts";
 import {
   KV,
   PutRequestSchema,
@@ -25,7 +25,7 @@ import { bindService, type BoundMethod, type CallContext, type StreamCall } from
 import { strictGuard } from "../../support/strict-guard.ts";
 import { framed } from "./framed.ts";
 
-vi.mock("../../../server/grpc/unpack.ts", { spy: true });
+vi.mock("../../../server/grpc/decompress.ts", { spy: true });
 
 const LIMITS: GrpcServerOptions = {
   maxReceiveBytes: 300_000,
@@ -335,10 +335,10 @@ test.each(["KV/Put", "Watch/Watch"])(
     const { session } = await start({ watch: readOneRequest });
     const packed = framed(gzipSync(new Uint8Array()));
     packed[0] = 1;
-    vi.mocked(unpack).mockClear();
+    vi.mocked(decompress).mockClear();
     const stream = call(session, `/etcdserverpb.${name}`, { "grpc-encoding": "gzip" });
     expect((await answerOf(stream.end(Buffer.concat(Array.from({ length: 200 }, () => packed))))).code).toBe("0");
     await sleep(200);
-    expect(vi.mocked(unpack).mock.calls.length).toBeLessThan(20);
+    expect(vi.mocked(decompress).mock.calls.length).toBeLessThan(20);
   },
 );

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
 import { Http2Session, PING_PATIENCE_MS, type SessionParts } from "../../../server/grpc/http2-session.ts";
-import { SHARE_MS, TURN_MS } from "../../../server/grpc/input-turns.ts";
+import { ALL_INPUT_MS, CONNECTION_INPUT_MS } from "../../../server/scheduling/limits.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/http2-frames.ts";
 
@@ -114,9 +114,9 @@ function costlySessions() {
 test("one connection has a share of a turn, and all together a part of it, however few their frames are", () => {
   const { handled, connect } = costlySessions();
   connect("first", 10, 1);
-  expect(handled).toHaveLength(SHARE_MS);
+  expect(handled).toHaveLength(CONNECTION_INPUT_MS);
   for (let at = 0; at < 50; at++) connect("other", 10, 1);
-  expect(handled.length).toBeLessThanOrEqual(TURN_MS + SHARE_MS);
+  expect(handled.length).toBeLessThanOrEqual(ALL_INPUT_MS + CONNECTION_INPUT_MS);
   vi.runAllTimers();
   expect(handled).toHaveLength(510);
 });

@@ -3,7 +3,8 @@ import type { Caller } from "../../../server/auth/caller.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Leadership } from "../../../server/replica/leadership.ts";
-import { Turns } from "../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
 import { LeaseKeeper, type LeaseKeeperOptions } from "../../../server/replica/lease-keeper.ts";
 import { MEMBER_ITSELF, type Asker } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
@@ -44,7 +45,7 @@ function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseKeeperOptions>
     replica: replica as never,
     leadership,
     clock,
-    turns: new Turns(clock),
+    workQueue: new WorkQueue(clock, SLICED_WORK),
     calls: calls as PeerCalls,
     electionTimeoutMs: 1000,
     requestTimeoutMs: 5000,

@@ -6,7 +6,8 @@ import type { HashKvResult } from "../../../../server/mvcc/hash.ts";
 import { Hashing, type HashingOptions } from "../../../../server/replica/integrity/hashing.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
 
@@ -42,8 +43,8 @@ test("a hash whose scan is cut in the middle is computed again from the start", 
   const flusher = new StoreFlusher(replica, clock, (error) => {
     throw error;
   });
-  const turns = new Turns(clock);
-  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), turns });
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
+  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), workQueue });
   const point = { revision: 9, compactRevision: 0 };
   const expected = [await hashing.hashAt(point), await hashing.hash()];
   const scan = store.scan.bind(store);
@@ -69,7 +70,13 @@ test("HashKV that a snapshot overtakes is that of the new state, not of its rows
   const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const replica = { machine: before.machine, store: new MemoryStore(), storeFolder: "", confState };
   const flusher = new StoreFlusher(replica, clock, () => undefined);
-  const hashing = new Hashing({ replica, flusher, pins: new Pins(), views: new Pins(), turns: new Turns(clock) });
+  const hashing = new Hashing({
+    replica,
+    flusher,
+    pins: new Pins(),
+    views: new Pins(),
+    workQueue: new WorkQueue(clock, SLICED_WORK),
+  });
   const installed = flusher.whileStopped(async () => {
     await turn();
     Object.assign(replica, { machine: after.machine, store: new MemoryStore() });

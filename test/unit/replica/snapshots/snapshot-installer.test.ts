@@ -7,7 +7,8 @@ import type { Replica } from "../../../../server/volume/replica.ts";
 import { SnapshotInstaller } from "../../../../server/replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../../../../server/replica/snapshots/snapshot-source.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -62,7 +63,14 @@ describe("a received snapshot", () => {
     const source: Replica = { machine: leader.machine, store: new MemoryStore(), storeFolder: "", confState };
     const flusher = new StoreFlusher(source, new ManualClock(), rethrow);
     const clock = new ManualClock();
-    const options = { replica: source, flusher, views: new Pins(), turns: new Turns(clock), clock, logger };
+    const options = {
+      replica: source,
+      flusher,
+      views: new Pins(),
+      workQueue: new WorkQueue(clock, SLICED_WORK),
+      clock,
+      logger,
+    };
     const taken = await new SnapshotSource(options).take();
     index = taken.position.index;
     const pieces: Uint8Array[] = [];

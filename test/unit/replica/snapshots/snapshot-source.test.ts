@@ -6,7 +6,8 @@ import type { Replica } from "../../../../server/volume/replica.ts";
 import { MAX_CLIENT_SNAPSHOTS } from "../../../../server/replica/snapshots/snapshot-slots.ts";
 import { SnapshotSource, type TakenSnapshot } from "../../../../server/replica/snapshots/snapshot-source.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
 import { readDatabase } from "../../../../server/snapshot/snapshot-file.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -48,7 +49,14 @@ describe("a database on its way", () => {
       throw error;
     });
     views = new Pins();
-    source = new SnapshotSource({ replica, flusher, views, turns: new Turns(clock), clock, logger });
+    source = new SnapshotSource({
+      replica,
+      flusher,
+      views,
+      workQueue: new WorkQueue(clock, SLICED_WORK),
+      clock,
+      logger,
+    });
   });
 
   async function sendTo(isWanted: () => boolean): Promise<void> {

@@ -4,7 +4,8 @@ import { Compactor } from "../../../../server/replica/store/compactor.ts";
 import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestMachine } from "../../../support/test-machine.ts";
 
@@ -21,9 +22,9 @@ function setUp() {
   const failures: unknown[] = [];
   const onFailure = (error: unknown): void => void failures.push(error);
   const replica = { machine: machineAt(100).machine, store: new MemoryStore(), storeFolder: "", confState: CONF_STATE };
-  const [pins, views, turns] = [new Pins(), new Pins(), new Turns(clock)];
+  const [pins, views, workQueue] = [new Pins(), new Pins(), new WorkQueue(clock, SLICED_WORK)];
   const flusher = new StoreFlusher(replica, clock, onFailure);
-  const hashing = new Hashing({ replica, flusher, pins, views, turns });
+  const hashing = new Hashing({ replica, flusher, pins, views, workQueue });
   const logger = { info: () => undefined } as never;
   const limits = { batchLimit: 1000, pauseMs: 1 };
   const compactor = new Compactor({
@@ -32,7 +33,7 @@ function setUp() {
     pins,
     views,
     hashing,
-    turns,
+    workQueue,
     clock,
     logger,
     ...limits,

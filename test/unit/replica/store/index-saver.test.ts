@@ -5,7 +5,8 @@ import { seededRandom, type Random } from "../../../../server/base/prng.ts";
 import { StateMachine } from "../../../../server/apply/state-machine.ts";
 import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { loadStore } from "../../../../server/volume/load-store.ts";
 import { readSavedIndexHead, usableSavedIndex, type SavedIndexHead } from "../../../../server/volume/saved-index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -24,8 +25,8 @@ function setUp(leastRecords: number) {
   const onFailure = (error: unknown): void => void failures.push(error);
   const replica = { machine: member.machine, store, storeFolder: "", confState };
   const flusher = new StoreFlusher(replica, clock, onFailure);
-  const turns = new Turns(clock);
-  const saver = new IndexSaver({ replica, flusher, turns, clock, leastRecords, onFailure, logger: silentLogger });
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
+  const saver = new IndexSaver({ replica, flusher, workQueue, clock, leastRecords, onFailure, logger: silentLogger });
   return { member, store, clock, flusher, saver, failures };
 }
 

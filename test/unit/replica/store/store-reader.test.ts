@@ -2,7 +2,8 @@ import { expect, test, vi } from "vitest";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import { ResponseBudget } from "../../../../server/memory/response-budget.ts";
 import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -13,7 +14,7 @@ function setUp() {
   const reader = new StoreReader(
     { machine: { mvcc: { compactRevision: 0 } } } as Replica,
     { pin: () => unpin } as never,
-    new Turns(new ManualClock()),
+    new WorkQueue(new ManualClock(), SLICED_WORK),
     ROOM,
   );
   return { reader, unpin };
@@ -56,7 +57,7 @@ test("a read for a client that is behind begins when there is room, whatever was
   const reader = new StoreReader(
     replica as Replica,
     { pin: () => vi.fn() } as never,
-    new Turns(new ManualClock()),
+    new WorkQueue(new ManualClock(), SLICED_WORK),
     room,
   );
   const holder = consumerThat(false);
@@ -78,7 +79,7 @@ test("a read goes on in the store that it began with, also if a snapshot replace
   const reader = new StoreReader(
     replica as never,
     { pin: () => () => undefined } as never,
-    new Turns(new ManualClock()),
+    new WorkQueue(new ManualClock(), SLICED_WORK),
     ROOM,
   );
   const revision = { main: 2, sub: 0, isTombstone: false };

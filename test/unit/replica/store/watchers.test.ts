@@ -5,7 +5,8 @@ import type { Revision } from "../../../../server/base/ids.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { Turns } from "../../../../server/replica/turns.ts";
+import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { Watchers, type WatchSink } from "../../../../server/replica/store/watchers.ts";
 import type { Event } from "../../../../server/proto/gen/kv_pb.js";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -56,7 +57,14 @@ describe("watchers", () => {
     source = new TestMachine();
     replica = { machine: source.machine, store: new MemoryStore(), storeFolder: "", confState: EMPTY_CONF_STATE };
     flusher = new StoreFlusher(replica, clock, rethrow);
-    watchers = new Watchers({ replica, flusher, pins: new Pins(), turns: new Turns(clock), clock, onFailure: rethrow });
+    watchers = new Watchers({
+      replica,
+      flusher,
+      pins: new Pins(),
+      workQueue: new WorkQueue(clock, SLICED_WORK),
+      clock,
+      onFailure: rethrow,
+    });
   });
 
   const watch = (startRevision: Revision, sink: WatchSink) =>

@@ -1,15 +1,15 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { unpack } from "../../../server/grpc/unpack.ts";
+import { decompress } from "../../../server/grpc/decompress.ts";
 
-test("packed messages are unpacked two at a time, and not at all if nobody waits any more or they get too large", async () => {
+test("messages are decompressed two at a time, unless their call is cancelled or they grow too large", async () => {
   const packed = gzipSync(Buffer.alloc(1000));
   const givingUp = new AbortController();
   const begin = (signal = new AbortController().signal, maxBytes = 1000): Promise<number | undefined> =>
-    unpack(packed, maxBytes, signal).then((bytes) => bytes?.length);
+    decompress(packed, maxBytes, signal).then((bytes) => bytes?.length);
   const results = [begin(), begin(givingUp.signal), begin(givingUp.signal), begin(undefined, 999), begin()];
   givingUp.abort();
-  // It does not stay in the row until its turn.
+  // The cancelled message leaves the queue at once.
   expect(await Promise.race(results)).toBeUndefined();
   const settled = await Promise.allSettled(results);
   expect(settled.map((result) => (result.status === "fulfilled" ? result.value : "failed"))).toEqual([
@@ -21,7 +21,7 @@ test("packed messages are unpacked two at a time, and not at all if nobody waits
   ]);
 });
 
-test("a slice of an unpacked message does not keep the rest", async () => {
-  const message = await unpack(gzipSync(Buffer.alloc(100_000)), 100_000, new AbortController().signal);
+test("a slice of a decompressed message does not keep the rest", async () => {
+  const message = await decompress(gzipSync(Buffer.alloc(100_000)), 100_000, new AbortController().signal);
   expect(message?.slice(0, 1).buffer.byteLength).toBe(1);
 });

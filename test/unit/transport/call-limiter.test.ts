@@ -1,34 +1,34 @@
 import { expect, test } from "vitest";
-import { CallLane, MAX_CALLS, MAX_WAITING_CALLS } from "../../../server/transport/call-lane.ts";
+import { CallLimiter, MAX_CALLS, MAX_WAITING_CALLS } from "../../../server/transport/call-limiter.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 
 test("any number of calls is answered over a bounded number of connections", async () => {
   const clock = new ManualClock();
-  const lane = new CallLane(clock);
+  const limiter = new CallLimiter(clock);
   let [open, most] = [0, 0];
   const call = async (): Promise<number> => {
     most = Math.max(most, ++open);
     await settle();
     return open--;
   };
-  await Promise.all(Array.from({ length: 1500 }, () => lane.run(clock.nowMs + 1000, call)));
+  await Promise.all(Array.from({ length: 1500 }, () => limiter.run(clock.nowMs + 1000, call)));
   expect(most).toBe(MAX_CALLS);
 });
 
 test("a call that waits too long gives up its place, and beyond the limit none waits", async () => {
   const clock = new ManualClock();
-  const lane = new CallLane(clock);
+  const limiter = new CallLimiter(clock);
   const blocked = Promise.withResolvers<void>();
-  const running = Array.from({ length: MAX_CALLS }, () => lane.run(clock.nowMs + 9000, () => blocked.promise));
-  const late = Array.from({ length: MAX_WAITING_CALLS }, () => lane.run(clock.nowMs + 1000, settle));
+  const running = Array.from({ length: MAX_CALLS }, () => limiter.run(clock.nowMs + 9000, () => blocked.promise));
+  const late = Array.from({ length: MAX_WAITING_CALLS }, () => limiter.run(clock.nowMs + 1000, settle));
   const outcomes = Promise.allSettled(late);
-  await expect(lane.run(clock.nowMs + 1000, settle)).rejects.toThrow("too-many-requests");
+  await expect(limiter.run(clock.nowMs + 1000, settle)).rejects.toThrow("too-many-requests");
   clock.nowMs += 1000;
   clock.advance(0);
   expect(new Set((await outcomes).map(({ status }) => status))).toEqual(new Set(["rejected"]));
-  const next = lane.run(clock.nowMs + 1000, () => Promise.resolve("answered"));
+  const next = limiter.run(clock.nowMs + 1000, () => Promise.resolve("answered"));
   blocked.resolve();
   expect(await next).toBe("answered");
   await Promise.all(running);

@@ -1,0 +1,28 @@
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { plainBytes } from "../base/bytes.ts";
+import { Semaphore } from "../scheduling/semaphore.ts";
+
+/**
+ * How many messages are decompressed at a time, for all clients together. A message may grow a thousandfold, and zlib
+ * uses the same thread pool as the WAL.
+ */
+const MAX_AT_ONCE = 2;
+
+const unzip = promisify(gunzip);
+const slots = new Semaphore(MAX_AT_ONCE);
+
+/** Decompresses a gzip message. If `signal` aborts before the work starts, drops the message and returns undefined. */
+export async function decompress(
+  message: Uint8Array,
+  maxBytes: number,
+  signal: AbortSignal,
+): Promise<Uint8Array | undefined> {
+  if (signal.aborted) return undefined;
+  if (!slots.tryAcquire() && !(await slots.acquireUnless(signal))) return undefined;
+  try {
+    return plainBytes(await unzip(message, { maxOutputLength: maxBytes }));
+  } finally {
+    slots.release();
+  }
+}

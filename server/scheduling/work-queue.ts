@@ -1,0 +1,102 @@
+import { Fifo } from "../base/fifo.ts";
+import type { Slices } from "../base/slices.ts";
+import type { LoopClock } from "../ports/clock.ts";
+import { MAX_CANCELLED_WAITERS, type QueueLimits } from "./limits.ts";
+
+/** The request or connection that a waiter works for. */
+export interface Cancellable {
+  readonly isCancelled: boolean;
+}
+
+/** A waiter without an owner is only its function, which saves an allocation. */
+type Waiter = (() => void) | { readonly resume: () => void; readonly owner: Cancellable };
+
+/** Spreads work over event-loop iterations. Work awaits `next` before each step, and the limits say how many steps run. */
+export class WorkQueue {
+  readonly #clock: LoopClock;
+  readonly #limits: QueueLimits;
+  readonly #waiting: Waiters;
+  /** Steps that are scheduled and have not run yet. */
+  #steps = 0;
+  #deadlineMs: number | undefined;
+
+  constructor(clock: LoopClock, limits: QueueLimits) {
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#waiting = limits.isFair ? new RoundRobin() : new Fifo<Waiter>();
+  }
+
+  /** Resolves when the caller may take its next step, never before pending I/O is handled. Only a fair queue uses `key`. */
+  next(owner?: Cancellable, key = ""): Promise<void> {
+    return new Promise((resume) => {
+      this.#waiting.push(owner ? { resume, owner } : resume, key);
+      if (this.#steps === 0) this.#schedule();
+    });
+  }
+
+  /** Runs sliced work to its end, and waits in this queue between slices. */
+  async run<T>(slices: Slices<T>): Promise<T> {
+    let step = slices.next();
+    for (; step.done !== true; step = slices.next()) await this.next();
+    return step.value;
+  }
+
+  /** Callbacks that are scheduled together run in one iteration, and each resumed waiter runs before the next callback. */
+  #schedule(): void {
+    this.#deadlineMs = undefined;
+    this.#steps = Math.min(this.#waiting.length, this.#limits.waiters);
+    for (let i = 0; i < this.#steps; i++) this.#clock.nextTurn(this.#step);
+  }
+
+  readonly #step = (): void => {
+    if (this.#hasTime()) this.#resumeOne();
+    if (--this.#steps === 0) this.#schedule();
+  };
+
+  #hasTime(): boolean {
+    const { timeMs } = this.#limits;
+    if (timeMs === undefined) return true;
+    const nowMs = this.#clock.monotonicMs();
+    this.#deadlineMs ??= nowMs + timeMs;
+    return nowMs < this.#deadlineMs;
+  }
+
+  #resumeOne(): void {
+    for (let cancelled = 0; cancelled < MAX_CANCELLED_WAITERS; cancelled++) {
+      const waiter = this.#waiting.take();
+      if (typeof waiter !== "object") return waiter?.();
+      if (!waiter.owner.isCancelled) return waiter.resume();
+      if (!this.#limits.dropsCancelled) waiter.resume();
+    }
+  }
+}
+
+interface Waiters {
+  readonly length: number;
+  push(waiter: Waiter, key: string): void;
+  take(): Waiter | undefined;
+}
+
+/** One queue for each key. The keys are served round-robin. */
+class RoundRobin implements Waiters {
+  length = 0;
+  /** The first key is served next. */
+  readonly #queues = new Map<string, Fifo<Waiter>>();
+
+  push(waiter: Waiter, key: string): void {
+    let queue = this.#queues.get(key);
+    if (!queue) this.#queues.set(key, (queue = new Fifo()));
+    queue.push(waiter);
+    this.length++;
+  }
+
+  take(): Waiter | undefined {
+    const [first] = this.#queues;
+    if (!first) return undefined;
+    const [key, queue] = first;
+    this.#queues.delete(key);
+    if (queue.length > 1) this.#queues.set(key, queue);
+    this.length--;
+    return queue.take();
+  }
+}

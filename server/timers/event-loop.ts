@@ -1,0 +1,8 @@
+/** The part of a `Clock` that schedulers use, backed by Node's event loop. */
+export const eventLoop = {
+  monotonicMs: (): number => performance.now(),
+  /** Runs after the poll phase, when all socket input of this iteration has been read. */
+  nextTurn(this: void, run: () => void): void {
+    setImmediate(run);
+  },
+};

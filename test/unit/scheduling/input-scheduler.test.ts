@@ -1,0 +1,37 @@
+import { expect, test } from "vitest";
+import { InputScheduler } from "../../../server/scheduling/input-scheduler.ts";
+import { ALL_INPUT_MS } from "../../../server/scheduling/limits.ts";
+import { SteppedLoop } from "../../support/stepped-loop.ts";
+
+/** A scheduler whose current iteration has no time left. */
+function exhausted() {
+  const loop = new SteppedLoop();
+  const scheduler = new InputScheduler(loop);
+  scheduler.hasTime(loop.nowMs);
+  loop.nowMs += ALL_INPUT_MS;
+  const read: string[] = [];
+  const wait = (name: string, isExpensive: boolean, costMs: number): void => {
+    const readNow = (): void => {
+      loop.nowMs += costMs;
+      read.push(name);
+    };
+    scheduler.wait({ isExpensive, readNow });
+  };
+  return { loop, scheduler, wait, drain: () => loop.drain(read) };
+}
+
+test("each iteration has a new time budget", async () => {
+  const { loop, scheduler } = exhausted();
+  expect(scheduler.hasTime(loop.nowMs - 1)).toBe(true);
+  expect(scheduler.hasTime(loop.nowMs)).toBe(false);
+  await loop.iterate();
+  expect(loop.isIdle).toBe(true);
+  expect(scheduler.hasTime(loop.nowMs)).toBe(true);
+});
+
+test("cheap connections read first, but one expensive connection reads in every iteration", async () => {
+  const { wait, drain } = exhausted();
+  for (const name of ["x", "y", "z"]) wait(name, true, ALL_INPUT_MS);
+  for (const name of ["a", "b", "c"]) wait(name, false, ALL_INPUT_MS / 2);
+  expect(await drain()).toEqual([["a", "b", "x"], ["c", "y"], ["z"], []]);
+});

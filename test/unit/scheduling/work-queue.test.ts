@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import {
+  HANDSHAKES,
+  MAX_CANCELLED_WAITERS,
+  SHORT_WORK,
+  SLICED_WORK,
+  type QueueLimits,
+} from "../../../server/scheduling/limits.ts";
+import { requestWork } from "../../../server/scheduling/request-work.ts";
+import { WorkQueue, type Cancellable } from "../../../server/scheduling/work-queue.ts";
+import { SteppedLoop } from "../../support/stepped-loop.ts";
+
+function queueWith(limits: QueueLimits) {
+  const loop = new SteppedLoop();
+  const queue = new WorkQueue(loop, limits);
+  const resumed: string[] = [];
+  const enter = (
+    name: string,
+    { owner, key, costMs = 0 }: { owner?: Cancellable; key?: string; costMs?: number } = {},
+  ) =>
+    void queue.next(owner, key).then(() => {
+      loop.nowMs += costMs;
+      return resumed.push(name);
+    });
+  return { queue, resumed, enter, drain: () => loop.drain(resumed) };
+}
+
+test("sliced work runs one slice an iteration, in order of arrival, and returns its result", async () => {
+  const { queue, resumed, drain } = queueWith(SLICED_WORK);
+  function* work(name: string): Generator<undefined, string> {
+    for (const slice of ["1", "2"]) {
+      yield;
+      resumed.push(name + slice);
+    }
+    return name;
+  }
+  const results = Promise.all([queue.run(work("a")), queue.run(work("b"))]);
+  expect(await drain()).toEqual([["a1"], ["b1"], ["a2"], ["b2"]]);
+  expect(await results).toEqual(["a", "b"]);
+});
+
+test("cheap steps share an iteration up to the count limit, and keep their order", async () => {
+  const { enter, drain } = queueWith(SHORT_WORK);
+  const names = Array.from({ length: 40 }, (_, at) => String(at));
+  for (const name of names) enter(name);
+  const iterations = await drain();
+  // The first waiter schedules its step before the others arrive.
+  expect(iterations.map(({ length }) => length)).toEqual([1, 16, 16, 7]);
+  expect(iterations.flat()).toEqual(names);
+});
+
+test.each([
+  [2, [1, 1, 1, 1, 1]],
+  [0.5, [1, 2, 2]],
+])("steps of %d ms stop at the time limit", async (costMs, counts) => {
+  const { enter, drain } = queueWith(SHORT_WORK);
+  for (let at = 0; at < 5; at++) enter("step", { costMs });
+  expect((await drain()).map(({ length }) => length)).toEqual(counts);
+});
+
+test("a fair queue serves its keys round-robin", async () => {
+  const { enter, drain } = queueWith(HANDSHAKES);
+  for (const name of ["a1", "a2", "a3", "a4", "b1", "b2"]) enter(name, { key: name.slice(0, 1) });
+  expect(await drain()).toEqual([["a1"], ["b1"], ["a2"], ["b2"], ["a3"], ["a4"]]);
+});
+
+test.each([
+  ["resumes", SLICED_WORK, [["cancelled", "a"], ["b"]]],
+  ["is dropped", HANDSHAKES, [["a"], ["b"]]],
+])("a waiter that is cancelled in the queue %s, and does not count", async (_, limits, iterations) => {
+  const { enter, drain } = queueWith(limits);
+  const owner = { isCancelled: false };
+  enter("cancelled", { owner });
+  enter("a", { owner: { isCancelled: false } });
+  enter("b");
+  owner.isCancelled = true;
+  expect(await drain()).toEqual(iterations);
+});
+
+test("one iteration removes a limited number of cancelled waiters", async () => {
+  const { enter, drain } = queueWith(SLICED_WORK);
+  for (let at = 0; at < MAX_CANCELLED_WAITERS + 5; at++) enter("cancelled", { owner: { isCancelled: true } });
+  expect((await drain()).map(({ length }) => length)).toEqual([MAX_CANCELLED_WAITERS, 5]);
+});
+
+test("the queue that requests share runs on Node's event loop, behind callbacks that are already due", async () => {
+  const order: string[] = [];
+  setImmediate(() => order.push("due"));
+  await requestWork.next();
+  expect(order).toEqual(["due"]);
+});
