@@ -13,6 +13,7 @@ import { checkExtraArgs } from "./crd-validation-flags.ts";
 import { INVALID, type InvalidRow } from "./crd-validation-invalid.ts";
 import { VALID } from "./crd-validation-valid.ts";
 import { cluster, restore, schedule, type Manifest } from "./crd-validation-manifests.ts";
+import { checkManual } from "./crd-validation-manual.ts";
 import { checkBuiltObjects } from "./crd-validation-objects.ts";
 
 /**
@@ -42,6 +43,7 @@ await verdicts.conclude(async () => {
     latched(server);
     columns(server);
     checkBuiltObjects(server, verdicts);
+    checkManual(server, verdicts);
   } finally {
     await server.stop();
   }

@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import { isObject } from "../support/fake-kube/json-object.ts";
+import { manualPages } from "../support/manual.ts";
+import { template } from "./chart/helm.ts";
+import { backup, bucket, cluster, restore, schedule, user } from "./crd-validation-manifests.ts";
+
+/** The objects that a block is merged into if its first line names a kind, as in `# EtcdCluster`. */
+const MINIMAL = {
+  EtcdCluster: cluster({}),
+  EtcdBackup: backup(),
+  EtcdBackupSchedule: schedule(),
+  EtcdBackupStore: bucket(),
+  EtcdRestore: restore(),
+  EtcdUser: user(),
+};
+
+/** Checks each YAML block of the docs: the API server must accept its objects, and the chart its values. */
+export function checkManual(server, verdicts) {
+  let count = 0;
+  for (const { path, blocks } of manualPages()) {
+    for (const [at, { text }] of blocks.filter(({ language }) => language === "yaml").entries()) {
+      const answer = text.startsWith("# values.yaml") ? rendered(text) : accepted(server, text);
+      verdicts.check(answer.isDone, `${path}, example ${at + 1}${answer.isDone ? "" : `: ${answer.text}`}`);
+      count++;
+    }
+  }
+  verdicts.check(count > 20, `the docs have ${count} YAML examples`);
+}
+
+function accepted(server, text) {
+  const base = MINIMAL[/^# (Etcd\w+)\n/.exec(text)?.[1]];
+  const items = parseAllDocuments(text).map((document) => {
+    if (document.errors.length > 0) throw document.errors[0];
+    return base ? merged(base, document.toJS()) : document.toJS();
+  });
+  for (const { metadata } of items)
+    if (metadata?.namespace) server.kubectl(["create", "namespace", metadata.namespace]);
+  const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+  return server.kubectl(["create", "--validate=strict", "--dry-run=server", "-f", "-"], list);
+}
+
+function merged(base, part) {
+  if (!isObject(base) || !isObject(part)) return part;
+  return {
+    ...base,
+    ...Object.fromEntries(Object.entries(part).map(([key, value]) => [key, merged(base[key], value)])),
+  };
+}
+
+/** The chart's schema refuses unknown values. */
+function rendered(values) {
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-values-"));
+  try {
+    writeFileSync(join(folder, "values.yaml"), values);
+    return template([`--values=${join(folder, "values.yaml")}`]);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}

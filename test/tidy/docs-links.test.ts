@@ -1,0 +1,54 @@
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { manualPages, repositoryFiles } from "../support/manual.ts";
+
+const pages = manualPages();
+const anchors = new Map(pages.map((page) => [page.path, page.anchors]));
+const links = pages.flatMap((page) =>
+  page.links
+    .filter((link) => !/^[a-z]+:/.test(link))
+    .map((link) => {
+      const [path, anchor] = link.split("#");
+      return { from: page.path, link, path: path === "" ? page.path : join(dirname(page.path), path), anchor };
+    }),
+);
+
+const index = (path) => (/^docs\/runbooks\/(?!README)/.test(path) ? "docs/runbooks/README.md" : "README.md");
+const isBroken = ({ path, anchor }) =>
+  !existsSync(path) || (anchor !== undefined && anchors.get(path)?.includes(anchor) !== true);
+
+test("every link in the docs leads to an existing file and heading", () => {
+  expect(links.length).toBeGreaterThan(200);
+  expect(links.filter(isBroken).map(({ from, link }) => `${from}: ${link}`)).toEqual([]);
+});
+
+test("the README links to every page, and the runbooks' index to every runbook", () => {
+  const unlisted = pages
+    .map((page) => page.path)
+    .filter((path) => path.startsWith("docs/"))
+    .filter((path) => !links.some((link) => link.from === index(path) && link.path === path));
+  expect(unlisted).toEqual([]);
+});
+
+test("every source path that the docs name exists", () => {
+  const missing = pages.flatMap((page) =>
+    page.spans
+      .filter((span) => /^(?:server|operator|tools|test|charts|crds)\/[a-z0-9._/-]+$/.test(span))
+      .filter((span) => ["", ".ts", ".test.ts"].every((ending) => !existsSync(span + ending)))
+      .map((span) => `${page.path}: ${span}`),
+  );
+  expect(missing).toEqual([]);
+});
+
+test("every page that a message, a comment or the chart names exists", () => {
+  const named = repositoryFiles("server", "operator", "charts", "crds", "tools", ".github").flatMap((from) =>
+    [...readFileSync(from, "utf8").matchAll(/\b(docs\/[a-z0-9/-]+\.md)(?:#([\w-]+))?/g)].map(([, path, anchor]) => ({
+      from,
+      path,
+      anchor,
+    })),
+  );
+  expect(named.length).toBeGreaterThan(5);
+  expect(named.filter(isBroken)).toEqual([]);
+});
