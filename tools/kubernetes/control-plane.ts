@@ -47,7 +47,7 @@ export const apiServer: Program = {
     `--service-account-signing-key-file=${pki("sa.key")}`,
     `--service-cluster-ip-range=${addresses.services}`,
     "--authorization-mode=Node,RBAC",
-    "--enable-admission-plugins=NodeRestriction",
+    "--enable-admission-plugins=NodeRestriction,OwnerReferencesPermissionEnforcement",
     "--allow-privileged",
     `--kubelet-client-certificate=${pki("admin.crt")}`,
     `--kubelet-client-key=${pki("admin.key")}`,
