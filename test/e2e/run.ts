@@ -1,6 +1,8 @@
 import { parseArgs } from "node:util";
+import { causes } from "../../tools/causes.ts";
 import { down, kubeconfigPath, loadImage, runningStore, up } from "../../tools/kubernetes/cluster.ts";
 import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
+import { isTimeJudged } from "../support/time-limit.ts";
 import { Verdicts } from "../support/verdicts.ts";
 import { diagnosis } from "./harness/diagnosis.ts";
 import { KubeReader } from "./harness/kube-reader.ts";
@@ -30,7 +32,7 @@ const { values } = parseArgs({
     all: { type: "boolean", default: false },
     scenario: { type: "string", multiple: true, default: [] },
     plain: { type: "boolean", default: false },
-    "judge-time": { type: "boolean", default: false },
+    "judge-time": { type: "boolean", default: isTimeJudged },
     keep: { type: "boolean", default: false },
     installed: { type: "boolean", default: false },
     "image-from": { type: "string" },
@@ -111,6 +113,5 @@ function seconds(sinceMs: number): string {
 }
 
 function textOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message}\n    because: ${textOf(error.cause)}`;
+  return causes(error).join("\n    because: ");
 }
