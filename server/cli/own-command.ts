@@ -1,6 +1,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { shellWord } from "./shell-word.ts";
 
 /** Whether this code runs from its sources. The build puts it into dist/lib/server. */
 export const isUnbuilt = import.meta.url.endsWith(".ts");
@@ -21,5 +22,5 @@ export function typedCommand(): string {
     .filter((folder) => !folder.endsWith("node_modules/.bin"));
   const found = folders.map((folder) => join(folder, "kvorum")).find((path) => existsSync(path));
   if (found !== undefined && realpathSync(found) === command[0]) return "kvorum";
-  return command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
+  return command.map(shellWord).join(" ");
 }

@@ -33,7 +33,7 @@ export class PortForward {
       });
       child.once("exit", () => {
         clearTimeout(timer);
-        reject(new DemoError(`kubectl port-forward to service/${service} ended: ${errors.trim()}`));
+        reject(new DemoError(`kubectl port-forward to service/${service} exited: ${errors.trim()}`));
       });
     });
   }

@@ -1,9 +1,10 @@
+import { shellWord } from "../../server/cli/shell-word.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
 import { example } from "./manifests.ts";
 import { demoNamespace, requireOwnNamespaces } from "./namespaces.ts";
 import { PortForward } from "./port-forward.ts";
-import { KVORUM, quoted, say, type } from "./shell.ts";
+import { KVORUM, say, type } from "./shell.ts";
 import { prepareTarget, programsOf, removeThrowaway, type Target, type TargetOptions } from "./target.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
@@ -31,9 +32,9 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   const own = options.context === undefined ? [] : [`--context=${options.context}`, `--namespace=${options.namespace}`];
   const kubeconfig = options.context === undefined ? [`--kubeconfig=${process.env["KUBECONFIG"] ?? ""}`] : [];
   const look = [target.kubectl.path, ...kubeconfig, ...(target.kubectl.args ?? []), `--namespace=${options.namespace}`];
-  say("done");
-  console.log(`Look around:\n  ${look.map(quoted).join(" ")} get kvorum,pods`);
-  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(quoted)].join(" ")}`);
+  say("Done");
+  console.log(`Look around:\n  ${look.map(shellWord).join(" ")} get kvorum,pods`);
+  console.log(`Remove the demo:\n  ${[KVORUM.shown, "demo", "--down", ...own.map(shellWord)].join(" ")}`);
 }
 
 /** Removes all that the demo has made: clusters first, so that their operator still looks after them. */
@@ -49,7 +50,10 @@ export async function tearDown(options: DemoOptions): Promise<void> {
   if ((await ask("get", "crd", ...CRDS, "--ignore-not-found")) !== "") {
     await type(kubectl, ["delete", "kvorum", "--all", `--namespace=${options.namespace}`, WAIT]);
     const others = await ask("get", "kvorum", "--all-namespaces");
-    if (others !== "") throw new DemoError(`the operator and its definitions stay: other namespaces have\n${others}`);
+    if (others !== "")
+      throw new DemoError(
+        `the operator and its CRDs were not removed, because these objects in other namespaces need them:\n${others}`,
+      );
   }
   await type(helm, ["uninstall", RELEASE, `--namespace=${OPERATOR_NAMESPACE}`, "--ignore-not-found", "--wait"]);
   await type(kubectl, ["delete", "namespace", OPERATOR_NAMESPACE, "--ignore-not-found", WAIT]);
@@ -80,7 +84,7 @@ class Demo {
   }
 
   async install(): Promise<void> {
-    say("the operator, by its chart");
+    say("Install the operator with Helm");
     const input = [OPERATOR_NAMESPACE, this.#namespace].map(demoNamespace).join("---\n");
     await type(this.#target.kubectl, ["apply", "-f", "-"], { input });
     const { image, imageId, pullPolicy } = this.#target;
@@ -100,7 +104,7 @@ class Demo {
   }
 
   async cluster(): Promise<void> {
-    say("a cluster of three");
+    say("Create a cluster of three members");
     await this.#kubectl(["apply", "-f", "-"], this.#ofOurImage(example("cluster.yaml")));
     await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", WAIT]);
     await this.#voters("example", 3);
@@ -108,7 +112,7 @@ class Demo {
   }
 
   async write(): Promise<void> {
-    say("some data");
+    say("Write some keys");
     await this.#withClient("example", async (kvorum) => {
       for (let n = 1; n <= KEYS; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
       await kvorum(["get", "--prefix", "demo/"]);
@@ -117,7 +121,7 @@ class Demo {
 
   async scale(): Promise<void> {
     for (const replicas of [1, 3, 5, 3]) {
-      say(`scale to ${String(replicas)}: one member at a time`);
+      say(`Scale to ${String(replicas)}, one member at a time`);
       await this.#kubectl(["scale", "etcdcluster", "example", `--replicas=${String(replicas)}`]);
       await this.#voters("example", replicas);
       await this.#kubectl(["get", "etcdcluster", "example"]);
@@ -126,14 +130,14 @@ class Demo {
   }
 
   async deletePod(): Promise<void> {
-    say("delete a pod: it comes back as itself");
+    say("Delete a pod: the member restarts with its data");
     await this.#kubectl(["delete", "pod", "example-0"]);
     await this.#kubectl(["wait", "--for=condition=Ready", "pod/example-0", WAIT]);
     await this.#kubectl(["wait", "--for=condition=Available", "etcdcluster/example", WAIT]);
   }
 
   async backUp(): Promise<void> {
-    say("a backup to a volume");
+    say("Back up to a volume");
     await this.#kubectl(["apply", "-f", "-"], example("backup-store-volume.yaml"));
     await this.#kubectl(["apply", "-f", "-"], example("backup.yaml").replace("name: s3", "name: volume"));
     await this.#kubectl(["wait", "--for=condition=Verified", "etcdbackup/before-upgrade", WAIT]);
@@ -141,11 +145,11 @@ class Demo {
   }
 
   async restore(): Promise<void> {
-    say("the backup as a second cluster");
+    say("Restore the backup into a second cluster");
     await this.#kubectl(["apply", "-f", "-"], this.#ofOurImage(example("restore.yaml")));
     await this.#kubectl(["wait", "--for=condition=Complete", "etcdrestore/copy-of-example", WAIT]);
     await this.#voters("copy", 3);
-    say("both have the same data");
+    say("Compare the two clusters");
     const keys: string[] = [];
     for (const cluster of ["example", "copy"]) {
       await this.#withClient(cluster, async (kvorum) => {

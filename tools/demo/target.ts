@@ -2,12 +2,13 @@ import { existsSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
+import { shellWord } from "../../server/cli/shell-word.ts";
 import { kubernetesBinary, useQuickestKubernetes } from "../kubernetes/binaries.ts";
 import { chooseHost, namedHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { imageContextFolder, writeImageContext } from "./image-context.ts";
 import { kindDown, kindKubeconfig, kindObstacle, kindUp } from "./kind-cluster.ts";
-import { quoted, say, type, type Program } from "./shell.ts";
+import { say, type, type Program } from "./shell.ts";
 
 /** The Kubernetes that the demo runs on, and with what. */
 export interface Target {
@@ -48,7 +49,8 @@ export async function removeThrowaway({ on }: TargetOptions): Promise<void> {
   if (host === "machine" || (host === undefined && isRootOnLinux)) {
     const { down } = await import("../kubernetes/cluster.ts");
     await down({ log: console.log });
-  } else if (!wasInKind) console.log("the demo has no cluster in kind; one on this machine is removed by root");
+  } else if (!wasInKind)
+    console.log("The demo has no kind cluster. If it runs directly on this machine, repeat this command as root.");
 }
 
 async function askForHost(): Promise<Host> {
@@ -66,7 +68,7 @@ async function askForHost(): Promise<Host> {
 }
 
 async function inKind(image: string | undefined): Promise<Target> {
-  say("a throwaway Kubernetes in Docker, by kind");
+  say("Start a throwaway Kubernetes cluster with kind");
   console.log(
     `The demo adds the kind cluster kvorum-demo and the image ${DEV_IMAGE} to Docker. Your kubeconfig stays as it is.`,
   );
@@ -81,14 +83,14 @@ function useKubeconfig(path: string): void {
 }
 
 async function throwaway(named: string | undefined): Promise<Target> {
-  say("a throwaway Kubernetes on this machine, with Kvorum as the store of its API server");
+  say("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
   const { hostChanges } = await import("../kubernetes/host-changes.ts");
   console.log(hostChanges());
   useQuickestKubernetes();
   const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
   await up({ store: runningStore() ?? "kvorum" });
   if (named !== undefined) return { ...(await throwawayPrograms()), image: named, pullPolicy: "IfNotPresent" };
-  say("the image, from this package's built files");
+  say("Build the image from this package's files");
   const image = await loadImage({ folder: writeImageContext() });
   return { ...(await throwawayPrograms()), image, imageId: builtImageId(), pullPolicy: "Never" };
 }
@@ -126,7 +128,7 @@ async function giveImage(context: string): Promise<string> {
   if (kind === undefined && !context.startsWith("minikube")) {
     throw new DemoError(
       `the nodes of context ${context} cannot be given an image from here: push one to a registry that they reach ` +
-        `(docker build --tag REF ${quoted(folder)} && docker push REF) and name it with --image REF`,
+        `(docker build --tag REF ${shellWord(folder)} && docker push REF) and name it with --image REF`,
     );
   }
   const docker = required("docker", "or name an image with --image REF");

@@ -38,7 +38,8 @@ export async function removeCluster({ log = console.log }: DownOptions = {}): Pr
 /** The host's end of the cable, and with it the route: the kernel removes them too, but in its own time. */
 function removeLink(): void {
   if (linkIsThere()) spawnSync("ip", ["link", "delete", linkName], { timeout: CLEAN_UP_LIMIT_MS });
-  if (linkIsThere()) throw new Error(`the interface ${linkName} does not go: try \`ip link delete ${linkName}\``);
+  if (linkIsThere())
+    throw new Error(`the interface ${linkName} could not be removed: try \`ip link delete ${linkName}\``);
 }
 
 /** Whether the host's end of the cable to the node is there. */

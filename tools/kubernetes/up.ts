@@ -53,13 +53,13 @@ async function makeCluster({ store, log = console.log }: UpOptions): Promise<voi
   const running = runningStore();
   if (running !== undefined && (await answersInTime())) {
     if (store !== undefined && running !== store)
-      throw new Error(`a cluster with the store ${running} runs: take it down first`);
-    log(`the cluster runs; kubeconfig: ${kubeconfigPath}`);
+      throw new Error(`a throwaway cluster with the store ${running} is already running: remove it first`);
+    log(`the cluster is already running; kubeconfig: ${kubeconfigPath}`);
     return;
   }
   await removeCluster({ log });
   if (podCgroupsAreBusy())
-    throw new Error("another kubelet runs pods on this machine: use its cluster by --context, or stop it");
+    throw new Error("another kubelet is running on this machine: use its cluster with --context, or stop it");
   const startMs = performance.now();
   const step = (what: string): void => {
     log(`${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s  ${what}`);
@@ -79,7 +79,7 @@ async function start(store: Store, step: (what: string) => void): Promise<void> 
   saveKernelSettings();
   await openMachine();
   rememberStore(store);
-  step("the machine is there: own processes, mounts and network");
+  step("the process, mount and network namespaces are ready");
   for (const program of [storeProgram(store), containerd, apiServer]) startProgram(program);
   await Promise.all([loadProgramImages(step), untilApiAnswers(step)]);
   for (const program of [controllerManager, scheduler, kubelet, kubeProxy, provisioner]) startProgram(program);
@@ -92,12 +92,12 @@ async function loadProgramImages(step: (what: string) => void): Promise<void> {
   await until("containerd answers", READY_LIMIT_MS, async () => (await containerdAnswers()) || undefined);
   await importImages(programImage(PAUSE[0], PAUSE_IMAGE, PAUSE.slice(1)));
   await importImages(programImage(join(binFolder(), "coredns"), COREDNS_IMAGE));
-  step("containerd runs and has the images of pods and DNS");
+  step("containerd is running, with the pause and DNS images");
 }
 
 async function untilApiAnswers(step: (what: string) => void): Promise<void> {
   await until("the API server is ready", API_LIMIT_MS, async () => {
-    if (!isRunning(apiServer.name)) throw new Error(`${apiServer.name} ended: see ${logFile(apiServer.name)}`);
+    if (!isRunning(apiServer.name)) throw new Error(`${apiServer.name} exited: see ${logFile(apiServer.name)}`);
     return kubectl("get", "--raw", "/readyz");
   });
   step("the API server is ready");
@@ -111,8 +111,8 @@ async function untilNodeIsReady(step: (what: string) => void): Promise<void> {
 async function untilDnsAnswers(step: (what: string) => void): Promise<void> {
   const resolver = new Resolver({ timeout: 500, tries: 1 });
   resolver.setServers([addresses.dnsService]);
-  await until("cluster DNS answers", READY_LIMIT_MS, () => resolver.resolve4("kubernetes.default.svc.cluster.local"));
-  step("cluster DNS answers");
+  await until("cluster DNS is ready", READY_LIMIT_MS, () => resolver.resolve4("kubernetes.default.svc.cluster.local"));
+  step("cluster DNS is ready");
 }
 
 async function untilClaimsAreServed(step: (what: string) => void): Promise<void> {
@@ -123,7 +123,7 @@ async function untilClaimsAreServed(step: (what: string) => void): Promise<void>
   await until("the default service account is there", READY_LIMIT_MS, () =>
     kubectl("get", "serviceaccount", "default", "--namespace=default", "--output=name"),
   );
-  step("claims are served");
+  step("the volume provisioner is ready");
 }
 
 /** Whether a cluster that runs is in order: somebody may use it, and the machine may just be busy. */
