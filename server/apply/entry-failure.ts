@@ -3,6 +3,6 @@ export class EntryFailure extends Error {
   override readonly name = "EntryFailure";
 
   constructor(cause: unknown) {
-    super("an entry of the log cannot be worked out", { cause });
+    super("failed to evaluate a log entry", { cause });
   }
 }

@@ -7,7 +7,9 @@ import { isUnbuilt, typedCommand } from "./own-command.ts";
 export function startDemo(args: readonly string[]): void {
   const demo = fileURLToPath(new URL(isUnbuilt ? "../../tools/demo.ts" : "../tools/demo.js", import.meta.url));
   if (!existsSync(demo))
-    throw new CommandError("the image has no demo: run it from the npm package or from a checkout");
+    throw new CommandError(
+      "the container image does not include the demo: run it from the npm package or from a checkout",
+    );
   process.execve?.(process.execPath, [process.execPath, demo, ...args], {
     ...process.env,
     KVORUM_COMMAND: typedCommand(),

@@ -29,7 +29,11 @@ export async function dumpLog(walFolder: string, format: DumpFormat): Promise<vo
       try {
         await readWal(nodeDisk, walFolder, entries.visit);
         const lost = entries.finish();
-        if (lost) throw new WalError(`entries ${lost.from} to ${lost.to} were committed but are lost`, walFolder);
+        if (lost)
+          throw new WalError(
+            `entries ${lost.from} to ${lost.to} were committed but are missing from the log`,
+            walFolder,
+          );
         for (const entry of entries.uncommitted) printer.uncommitted(entry);
         return;
       } catch (error) {
@@ -62,8 +66,8 @@ function requestPrinter(output: StandardOutput): Printer {
     },
     gap: (from, to) => {
       throw new CommandError(
-        `entries ${from} to ${to} are not in the log any more, a snapshot stands for them: the requests since index 1 ` +
-          `cannot be told ("--format text" shows what is there)`,
+        `entries ${from} to ${to} have been compacted into a snapshot, so the requests since index 1 ` +
+          'cannot be printed: use "--format text" to print the remaining entries',
       );
     },
     uncommitted: () => {},

@@ -25,11 +25,11 @@ export function addCompletionCommand(program: Command): void {
     .addHelpText(
       "after",
       `
-  source <(etcdutl completion bash)                                      # this shell
-  etcdutl completion bash > /etc/bash_completion.d/etcdutl               # each bash
-  etcdutl completion zsh > "\${fpath[1]}/_etcdutl"                        # each zsh, once compinit runs in it
-  etcdutl completion fish > ~/.config/fish/completions/etcdutl.fish      # each fish
-  etcdutl completion powershell | Out-String | Invoke-Expression         # this PowerShell`,
+  source <(etcdutl completion bash)                                      # the current bash session
+  etcdutl completion bash > /etc/bash_completion.d/etcdutl               # every bash session
+  etcdutl completion zsh > "\${fpath[1]}/_etcdutl"                        # every zsh session (needs compinit)
+  etcdutl completion fish > ~/.config/fish/completions/etcdutl.fish      # every fish session
+  etcdutl completion powershell | Out-String | Invoke-Expression         # the current PowerShell session`,
     )
     .action((_shell: unknown, _flags: unknown, command: Command) => {
       const shell = exactlyOne(command.args);

@@ -10,13 +10,13 @@ import { toolLog } from "./tool-log.ts";
 /** `etcdutl defrag`: gives the space of deleted rows back while the member is stopped. */
 export function addDefragCommand(program: Command): void {
   subcommand(program, "defrag")
-    .description("give the space of deleted rows of a stopped member back to the file system")
-    .option("--data-dir <folder>", "required: the data dir, which no member uses now")
+    .description("free the disk space of deleted data in a stopped member's data directory")
+    .option("--data-dir <folder>", "the data directory of a stopped member (required)")
     .addHelpText(
       "after",
       `
-The store is compacted in place, and the size that counts for the quota becomes the size of what is there. Keys,
-revisions and hashes stay what they are. A running member is defragmented by 'etcdctl defrag', without a stop.`,
+The command compacts the store in place, and reduces the size that counts toward the quota to the size of the remaining
+data. Keys, revisions and hashes do not change. To defragment a running member, use 'etcdctl defrag'.`,
     )
     .action(async (flags: { readonly dataDir?: string }, command: Command) => {
       const { dataDir } = requireFlags(flags, { dataDir: "data-dir" });
@@ -33,7 +33,7 @@ revisions and hashes stay what they are. A running member is defragmented by 'et
 }
 
 async function defragment(dataDir: string, waitMs: number): Promise<void> {
-  const instead = 'to defragment it without a stop use "etcdctl defrag"';
+  const instead = 'stop the member, or defragment it online with "etcdctl defrag"';
   await withStoppedMember(dataDir, { waitMs, instead }, async ({ folder, store }) => {
     const startMs = performance.now();
     const before = await store.sizeOnDisk();

@@ -12,15 +12,16 @@ import { resultPrinter, type Result } from "./result-printer.ts";
 export function addHashKvCommand(program: Command): void {
   subcommand(program, "hashkv")
     .description("print the hash of the key history in a snapshot file")
-    .argument("[file]", "what 'etcdctl snapshot save' wrote, or the data dir of a stopped Kvorum member")
-    .option("--rev <revision>", "hash up to this revision; 0: the last one", "0")
+    .argument("[file]", "a file from 'etcdctl snapshot save', or the data directory of a stopped Kvorum member")
+    .option("--rev <revision>", "hash up to this revision; 0 means the latest revision", "0")
     .addHelpText(
       "after",
       `
-Prints hash, the revision it was taken at and the last compaction: what 'etcdctl endpoint hashkv' prints of a running
-member. Two members, or a member and a backup of it, hold the same history if these agree at the same revision.
+Prints the hash, its revision and the compact revision, as 'etcdctl endpoint hashkv' does for a running member. If these
+values match at the same revision, two members, or a member and its backup, have the same history.
 
-Of a member's data dir it hashes what is in its store: entries that are only in its log yet come with its next start.`,
+For a data directory, the hash covers only the store. It excludes entries that are only in the write-ahead log, which the
+member applies at its next start.`,
     )
     .action(async (_file: unknown, flags: { readonly rev: string }, command: Command) => {
       const revision = parseRevision(flags.rev);

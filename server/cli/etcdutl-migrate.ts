@@ -18,16 +18,17 @@ interface MigrateFlags {
 export function addMigrateCommand(program: Command): void {
   subcommand(program, "migrate")
     .description("change the storage version of a stopped member's data")
-    .option("--data-dir <folder>", "required: the data dir, which no member uses now")
-    .option("--target-version <X.Y>", "required: the storage version to go to, at least 3.5")
-    .option("--force", "set the version also where there is no way to it; not recommended")
+    .option("--data-dir <folder>", "the data directory of a stopped member (required)")
+    .option("--target-version <X.Y>", "the target storage version, 3.5 or later (required)")
+    .option("--force", "set the version even if no migration to it is supported (not recommended)")
     .addHelpText(
       "after",
       `
-The storage version is the row that says which release of etcd understands the rows of a snapshot. ${minorText(STORAGE_VERSION_SINCE)} and later have it; 3.5 is
-told by its absence. That is all that differs between them, in etcd and here, and all that this command changes:
-what a member makes of its data afterwards is a snapshot of that release. How Kvorum lays its files out has a version of
-its own, which a member checks and brings up by itself when it starts.`,
+The storage version records which etcd release can read a snapshot. etcd ${minorText(STORAGE_VERSION_SINCE)} and later store it, and a snapshot without it
+belongs to 3.5. The command changes only this value, because the releases' data does not differ otherwise. Snapshots that
+the member saves afterwards have the target version.
+
+Kvorum's own file layout has a separate version, which a member checks and upgrades when it starts.`,
     )
     .action(async (flags: MigrateFlags, command: Command) => {
       const names = { dataDir: "data-dir", targetVersion: "target-version" } as const;

@@ -34,43 +34,51 @@ interface RestoreFlags {
 /** `etcdutl snapshot restore`, with etcd's flags. */
 export function addRestoreCommand(snapshot: Command): void {
   subcommand(snapshot, "restore")
-    .description("make the data dir of a new cluster's member out of a snapshot file")
+    .description("create the data directory for a member of a new cluster from a snapshot file")
     .argument(
       "[file]",
-      "what 'etcdctl snapshot save' wrote, of etcd or of Kvorum; or a stopped Kvorum member's data dir",
+      "a file from 'etcdctl snapshot save' (etcd or Kvorum), or the data directory of a stopped Kvorum member",
     )
-    .option("--data-dir <folder>", "the data dir to make; empty: <name>.etcd", "")
-    .option("--wal-dir <folder>", "where the write-ahead log goes if not into the data dir", "")
+    .option("--data-dir <folder>", "the data directory to create; <name>.etcd if empty", "")
+    .option("--wal-dir <folder>", "a separate directory for the write-ahead log", "")
     .option("--name <name>", "this member's name in --initial-cluster", "default")
     .option(
       "--initial-cluster <name=url,…>",
-      "all members of the new cluster: the same for each of them",
+      "all members of the new cluster; use the same value for each member",
       "default=http://localhost:2380",
     )
     .option(
       "--initial-cluster-token <token>",
-      "tells clusters apart: a new one makes sure that no old member is taken for a new one",
+      "the new cluster's token; use a new one, so that the cluster rejects members of the old cluster",
       "etcd-cluster",
     )
     .option("--initial-advertise-peer-urls <urls>", "this member's peer URLs", "http://localhost:2380")
-    .option("--skip-hash-check", "take a file without a hash at its end, or with a wrong one")
-    .option("--bump-revision <count>", "add this to the revision, so that watchers never see it go back", "0")
-    .option("--mark-compacted", "count all up to the new revision as compacted; goes with --bump-revision")
-    .option("--initial-memory-map-size <bytes>", "accepted without effect", "10737418240")
+    .option("--skip-hash-check", "accept a file whose trailing hash is missing or wrong")
+    .option(
+      "--bump-revision <count>",
+      "add this number to the revision, so that clients never see the revision decrease",
+      "0",
+    )
+    .option(
+      "--mark-compacted",
+      "mark the history up to the new revision as compacted; use it together with --bump-revision",
+    )
+    .option("--initial-memory-map-size <bytes>", "accepted for compatibility with etcd; has no effect", "10737418240")
     .addHelpText(
       "after",
       `
-Keys, revisions, leases, users and alarms come from the file, the members from --initial-cluster. To restore a cluster of
-three, run this once for each member, with the same file, the same --initial-cluster and token, and its own --name and
---initial-advertise-peer-urls; then start all three with these flags.
+Keys, revisions, leases, users and alarms come from the file. The members come from --initial-cluster. To restore a
+cluster, run this command once for each member with the same file, --initial-cluster and --initial-cluster-token, and with
+that member's --name and --initial-advertise-peer-urls. Then start each member with the same flags.
 
-The data dir appears by one rename after everything in it is on disk. If anything fails, nothing is left behind.
+The data directory is created atomically. If the restore fails, it leaves no files behind.
 
-A member that has lost its log, and that nobody can replace, still has its store: given its data dir in the place of a file,
-this restores what was in it. With a log, start the member with --force-new-cluster instead: the log may hold more.
+If a member has lost its write-ahead log and cannot be replaced, pass its data directory instead of a file to restore the
+data in its store. If the log is intact, start the member with --force-new-cluster instead, because the log may contain
+newer writes.
 
-Clients that watched the old cluster should be told that history is gone: --bump-revision 1000000000 --mark-compacted
-puts the revision beyond all that the old cluster can have reached, and lets their watches end with "compacted".`,
+If clients were watching the old cluster, add --bump-revision 1000000000 --mark-compacted. The revision then exceeds any
+that the old cluster reached, and the old watches fail with "compacted", so that their clients read the data again.`,
     )
     .action(async (_file: unknown, flags: RestoreFlags, command: Command) => {
       await restore(onlyArgument(command.args, "snapshot restore"), flags, lockWaitMs(command));
@@ -78,8 +86,9 @@ puts the revision beyond all that the old cluster can have reached, and lets the
 }
 
 const STORE_ALONE =
-  "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are in its log alone. If it has " +
-  "its log, start a copy of the data dir with --force-new-cluster where it reaches no other member, and save a snapshot of that";
+  "only the store was restored: unless the member was stopped cleanly, its last acknowledged writes are only in " +
+  "its write-ahead log. If the log still exists, start a copy of the data directory with --force-new-cluster " +
+  "where it cannot reach other members, and save a snapshot of that copy";
 
 async function restore(file: string, flags: RestoreFlags, waitMs: number): Promise<void> {
   const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");

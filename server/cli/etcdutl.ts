@@ -26,20 +26,20 @@ export async function etcdutlMain(args: readonly string[]): Promise<void> {
 /** All of its commands. */
 export function etcdutlCommand(): Command {
   const program = toolCommand("etcdutl")
-    .description("Works on snapshot files and on the data dirs of stopped members.")
-    .option("-w, --write-out <format>", "how results are printed: simple, table, json or fields", "simple")
-    .option("--timeout <duration>", "how long to wait for a data dir that a member holds; 0: for ever", "10s")
+    .description("Inspects and modifies snapshot files and the data directories of stopped members.")
+    .option("-w, --write-out <format>", "output format: simple, table, json or fields", "simple")
+    .option("--timeout <duration>", "how long to wait for a data directory that is in use; 0 waits forever", "10s")
     .addHelpText(
       "after",
       `
-From a backup to a running member:
-  etcdctl snapshot save backup.db                        # on a live cluster
-  etcdutl snapshot status backup.db -w table             # what is in it?
-  etcdutl snapshot restore backup.db --data-dir new.etcd # a data dir of a new cluster
-  etcd --data-dir new.etcd                               # serve it`,
+To restore a backup and start a member from it:
+  etcdctl snapshot save backup.db                        # save a snapshot of a running cluster
+  etcdutl snapshot status backup.db -w table             # inspect it
+  etcdutl snapshot restore backup.db --data-dir new.etcd # create the data directory of a new cluster
+  etcd --data-dir new.etcd                               # start the member`,
     );
   addDefragCommand(program);
-  const snapshot = subcommand(program, "snapshot").description("snapshot files: look into one, restore one");
+  const snapshot = subcommand(program, "snapshot").description("inspect or restore a snapshot file");
   addStatusCommand(snapshot);
   addRestoreCommand(snapshot);
   addHashKvCommand(program);
@@ -51,7 +51,7 @@ From a backup to a running member:
 
 function addVersionCommand(program: Command): void {
   subcommand(program, "version")
-    .description("print the versions of this tool")
+    .description("print the version of etcdutl")
     .action(() => {
       const [major, minor] = DEFAULT_COMPATIBILITY.version.split(".");
       process.stdout.write(
@@ -62,13 +62,14 @@ function addVersionCommand(program: Command): void {
 
 function addStatusCommand(snapshot: Command): void {
   subcommand(snapshot, "status")
-    .description("print hash, revision, number of keys, size and version of a snapshot file")
-    .argument("[file]", "what 'etcdctl snapshot save' wrote")
+    .description("print the hash, revision, key count, size and version of a snapshot file")
+    .argument("[file]", "a file from 'etcdctl snapshot save'")
     .addHelpText(
       "after",
       `
-The whole file is read and its structure checked; nothing is changed. The hash covers all buckets, so it tells apart
-two files of one cluster; it is not the hash of 'etcdctl endpoint hashkv'. Only a restore checks the SHA-256 at the end.`,
+The command reads the whole file and checks its structure without changing it. The hash covers all buckets, so it differs
+from the hash of 'etcdctl endpoint hashkv'. Use it to compare two snapshot files. Only a restore verifies the file's
+trailing SHA-256.`,
     )
     .action(async (_file: unknown, _options: unknown, command: Command) => {
       const file = onlyArgument(command.args, "snapshot status");

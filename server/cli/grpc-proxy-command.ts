@@ -41,7 +41,7 @@ async function start(flags: FlagValues): Promise<void> {
   const level = flags.isSet("debug") ? "debug" : "info";
   const logger = jsonLogger(standardStream("stderr"), level, "kvorum/grpc-proxy");
   const { guard } = handleFailures(logger);
-  if (flags.isSet("enable-pprof")) logger.warn("--enable-pprof has no effect: it is for profiles of the Go runtime");
+  if (flags.isSet("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
   const address = flags.text("listen-addr");
   const serverTls = await proxyServerTls(flags, logger);
   const port = await bindClients(address, serverTls?.server, { logger, guard });

@@ -63,7 +63,7 @@ async function bind(
   };
   // Each of its clients' connections may lead to another one behind it.
   const share = new ConnectionShare(Math.floor(fileShares(openFilesMax()).clientConnections / 2), () => {
-    logger.warn("too many connections of clients; new ones are refused", { limit: share.max });
+    logger.warn("too many client connections; refusing new ones", { limit: share.max });
   });
   const listener = new SharedListener(
     {

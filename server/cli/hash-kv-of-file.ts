@@ -57,7 +57,7 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
 }
 
 function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
-  const instead = 'stop it first, or ask it with "etcdctl endpoint hashkv"';
+  const instead = 'stop the member, or query it with "etcdctl endpoint hashkv"';
   return withStoppedMember(dataDir, { waitMs, instead }, async ({ store }) => {
     const machine = emptyMachine();
     await loadStore(store, machine);

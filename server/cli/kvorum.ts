@@ -27,7 +27,7 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
     .action((_flags: unknown, command: Command) => startDemo(command.args));
   addClientCommands(program);
   addPassedOnCommand(program, "etcd", "run a member, with etcd's flags");
-  addPassedOnCommand(program, "etcdutl", "work on snapshots and data dirs, with etcdutl's commands");
+  addPassedOnCommand(program, "etcdutl", "inspect and restore snapshots and data directories, with etcdutl's commands");
   addMemberCommand(program);
   addDumpLogCommand(program);
   await runTool(program, withSwitchValues(args));
@@ -46,28 +46,28 @@ function addPassedOnCommand(program: Command, name: string, description: string)
 function addDumpLogCommand(program: Command): void {
   subcommand(program, "dump-log")
     .description("print the committed entries of a member's log")
-    .argument("[data-dir]", "the member's data dir")
-    .option("--format <format>", "requests: bytes for programs; text: lines for people", "requests")
-    .option("--wal-dir <folder>", "where the log is if the member runs with --wal-dir", "")
+    .argument("[data-dir]", "the member's data directory")
+    .option("--format <format>", "output format: requests (binary) or text", "requests")
+    .option("--wal-dir <folder>", "the directory of the write-ahead log, if the member runs with --wal-dir", "")
     .addHelpText(
       "after",
       `
-Reads only, takes no lock: works beside a running member, after a kill -9, and on a data dir of etcd itself.
+The command only reads and takes no lock. It works while the member runs, after a crash, and on etcd's data directories.
 
-  requests   each committed request since index 1, in log order: its length as varint, then an
-             etcdserverpb.InternalRaftRequest. Nothing else is written to standard output.
-  text       one line for each entry: index, term, type and content as JSON, membership changes included: a joint one
-             is an entry with phase "enter-joint" and a later one with phase "leave-joint".
+  requests   Every committed request since index 1, in log order. Each is an etcdserverpb.InternalRaftRequest, preceded
+             by its length as a varint. Nothing else is written to standard output.
+  text       One line per entry with its index, term, type and content as JSON. A joint membership change appears as an
+             entry with phase "enter-joint" and a later entry with phase "leave-joint".
 
   kvorum dump-log default.etcd --format text | tail
 
-Damage ends it with exit code 1 and the file and the offset of the record that cannot be read; a write that was cut
-short at the very end is no damage.`,
+If a record is corrupt, the command prints its file and offset and exits with code 1. An incomplete write at the end of
+the log does not count as corruption.`,
     )
     .action(async (_folder: unknown, flags: { format: string; walDir: string }, command: Command) => {
       const root = onlyArgument(command.args, "dump-log");
       const folder = flags.walDir || dataFolder(root, undefined).wal;
-      if (!(await walExists(nodeDisk, folder))) throw new CommandError(`${folder} holds no write-ahead log`);
+      if (!(await walExists(nodeDisk, folder))) throw new CommandError(`${folder} contains no write-ahead log`);
       await dumpLog(folder, parseFormat(flags.format));
     });
 }

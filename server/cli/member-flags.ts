@@ -101,7 +101,7 @@ export function memberConfig(
       throw new CommandError(loaded.message);
     case "help":
     case "version":
-      throw new CommandError(`only etcd's flags may follow "--"; for their help type: etcd --help`);
+      throw new CommandError('only etcd\'s flags may follow "--": run "etcd --help" to list them');
   }
 }
 
@@ -112,8 +112,8 @@ function refuseOperatorsOwn(etcdFlags: readonly string[]): void {
   for (const name of parsed.given.keys()) {
     if (!OPERATORS_OWN.has(name) && !name.startsWith("discovery")) continue;
     throw new CommandError(
-      `--${name} is not for the user of an operated cluster to set: it follows from the pod and its permit; ` +
-        `leave it out of what comes after "--"`,
+      `--${name} cannot be set on a member that the operator manages, because it is derived ` +
+        'from the pod and its permit: remove it from the flags after "--"',
     );
   }
 }

@@ -62,31 +62,35 @@ interface SupervisedMember {
 /** `kvorum member`: one member of a cluster that the operator runs. `onStep` is for tests that end the process there. */
 export function addMemberCommand(program: Command, onStep: (step: MemberStep) => void = () => undefined): void {
   subcommand(program, "member")
-    .description("run one member of a cluster that the operator looks after")
+    .description("run one member of a cluster that the operator manages")
     .usage("[options] [-- etcd's flags]")
-    .argument("[etcd-flags...]", "what the user sets beyond what follows from the pod")
+    .argument("[etcd-flags...]", "additional etcd flags, except those that are derived from the pod")
     .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster that the pod belongs to")
-    .requiredOption("--permit-public-key <base64>", "the operator's ed25519 key, 32 bytes")
-    .requiredOption("--peer-host-suffix <suffix>", "a peer's host is POD.SUFFIX, such as x-peers.NAMESPACE.svc")
-    .requiredOption("--data-dir <folder>", "where the volume is mounted")
-    .option("--pod-name <name>", "default: $POD_NAME")
-    .option("--pod-uid <uid>", "default: $POD_UID")
-    .option("--client-port <port>", "for clients and probes", "2379")
-    .option("--peer-port <port>", "for peers and the operator", "2380")
-    .option("--metrics-port <port>", "for /metrics and /health alone; 0: none", "2381")
-    .option("--health-port <port>", "for /health, /livez and /readyz alone; default: none")
-    .option("--listen-host <address>", "default: every address of the machine")
-    .option("--tls <mode>", `for clients, peers and the operator: ${TLS_MODES.join(", ")}`, "off")
+    .requiredOption("--permit-public-key <base64>", "the operator's Ed25519 public key (32 bytes)")
+    .requiredOption(
+      "--peer-host-suffix <suffix>",
+      "DNS suffix of the members, such as x-peers.NAMESPACE.svc; a member's host is POD.SUFFIX",
+    )
+    .requiredOption("--data-dir <folder>", "mount path of the data volume")
+    .option("--pod-name <name>", "name of the pod (default: $POD_NAME)")
+    .option("--pod-uid <uid>", "UID of the pod (default: $POD_UID)")
+    .option("--client-port <port>", "port for clients and probes", "2379")
+    .option("--peer-port <port>", "port for peers and the operator", "2380")
+    .option("--metrics-port <port>", "port that serves only /metrics and /health; 0 disables it", "2381")
+    .option("--health-port <port>", "port that serves only /health, /livez and /readyz (default: none)")
+    .option("--listen-host <address>", "address to listen on (default: all addresses)")
+    .option("--tls <mode>", `TLS mode for clients, peers and the operator: ${TLS_MODES.join(", ")}`, "off")
     .option(
       "--tls-folder <folder>",
-      "where ca.crt, tls.crt and tls.key are; read again when they change",
+      "directory with ca.crt, tls.crt and tls.key, which are reloaded when they change",
       "/etc/kvorum/tls",
     )
     .addHelpText(
       "after",
       `
-With a volume that is this pod's the member serves at once. Otherwise it waits, alive and not ready, for a permit that the
-operator signs for this pod: GET /kvorum/v1/identity on the peer port says for what, POST /kvorum/v1/permit takes it.
+If the volume already belongs to this pod, the member starts immediately. Otherwise it stays live but not ready until it
+receives a permit that the operator has signed for this pod. On the peer port, GET /kvorum/v1/identity reports the
+member's state, and POST /kvorum/v1/permit accepts a permit.
 
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
@@ -95,7 +99,7 @@ operator signs for this pod: GET /kvorum/v1/identity on the peer port says for w
       const place = placeOf(flags);
       const { config, warnings } = memberConfig(place, command.args);
       const key = PermitKey.parse(flags.permitPublicKey);
-      if (!key) throw new CommandError("--permit-public-key is no ed25519 public key: 32 bytes in base64 are wanted");
+      if (!key) throw new CommandError("--permit-public-key must be an Ed25519 public key (32 bytes in base64)");
       const podUid = given(flags.podUid ?? process.env["POD_UID"], "--pod-uid", "POD_UID");
       const taker = { clusterUid: place.clusterUid, podName: place.podName, podUid, peerUrl: peerUrlOf(place) };
       const healthUrl =
@@ -194,7 +198,7 @@ function placeOf(flags: MemberFlags): MemberPlace {
 function tlsModeOf(text: string): TlsMode {
   const mode = TLS_MODES.find((known) => known === text);
   if (mode) return mode;
-  throw new CommandError(`--tls is ${JSON.stringify(text)}: it has to be one of ${TLS_MODES.join(", ")}`);
+  throw new CommandError(`--tls must be one of ${TLS_MODES.join(", ")}, not ${JSON.stringify(text)}`);
 }
 
 function given(text: string | undefined, flag: string, variable?: string): string {
@@ -204,11 +208,11 @@ function given(text: string | undefined, flag: string, variable?: string): strin
 
 function dnsName(text: string, flag: string): string {
   if (/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/.test(text)) return text;
-  throw new CommandError(`${flag} is ${JSON.stringify(text)}: it has to be a DNS name in lower case`);
+  throw new CommandError(`${flag} must be a lowercase DNS name, not ${JSON.stringify(text)}`);
 }
 
 function parsePort(text: string, flag: string): number {
   const port = parseCount(text, flag);
   if (port > 0 && port <= 65_535) return port;
-  throw new CommandError(`--${flag} is ${text}: it has to be a port from 1 to 65535`);
+  throw new CommandError(`--${flag} must be a port from 1 to 65535, not ${text}`);
 }

@@ -31,14 +31,14 @@ export interface Migration {
 
 /** Brings the storage version of a stopped member's data to the target, by the steps that etcd knows. */
 export async function migrateStorageVersion({ dataDir, target, isForced, waitMs }: Migration): Promise<void> {
-  await withStoppedMember(dataDir, { waitMs, instead: "stop it first" }, async ({ folder, store }) => {
+  await withStoppedMember(dataDir, { waitMs, instead: "stop the member first" }, async ({ folder, store }) => {
     const current = await detectVersion(store);
     if (minorText(current) === minorText(target)) {
       toolLog("info", "storage version up-to-date", { "storage-version": minorText(current) });
       return;
     }
     if (!(await walExists(nodeDisk, folder.wal))) {
-      throw new CommandError(`failed to open wal: ${folder.wal} holds no write-ahead log`);
+      throw new CommandError(`failed to open wal: ${folder.wal} contains no write-ahead log`);
     }
     const needed = await newestVersionInLog(folder.wal);
     const refusal = updateRefusal(current, target, DEFAULT_COMPATIBILITY.release, () => needed);

@@ -42,7 +42,9 @@ export async function withStoppedMember<T>(
     await checkFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
-      throw new CommandError(`data dir ${dataDir} holds no store: no member has started on it yet`);
+      throw new CommandError(
+        `data directory ${dataDir} contains no store, because no member has run on it: check the path`,
+      );
     const store = await openLeveldownStore(path);
     try {
       return await work({ folder, store });
@@ -70,8 +72,8 @@ async function checkIsOurs(folder: DataFolder): Promise<void> {
   const isOfEtcd = await hasEtcdDatabase(nodeDisk, folder);
   throw new CommandError(
     isOfEtcd
-      ? `data dir ${root} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd, ` +
-          `or give "snapshot restore" the file ${etcdDatabasePath(folder)} and --skip-hash-check`
+      ? `data directory ${root} was written by etcd, not by Kvorum: use the etcdutl of that etcd release, or run ` +
+          `"snapshot restore" with --skip-hash-check on the file ${etcdDatabasePath(folder)}`
       : `stat ${format}: no such file or directory`,
   );
 }
@@ -84,7 +86,7 @@ async function lockOf({ root }: DataFolder, { waitMs, instead }: WhileInUse): Re
     } catch (error) {
       if (!(error instanceof DiskError) || !error.message.endsWith("held by another process")) throw error;
       if (nodeClock.monotonicMs() >= untilMs)
-        throw new CommandError(`data dir ${root} is in use by a running member: ${instead}`, 1, { cause: error });
+        throw new CommandError(`data directory ${root} is in use by a running member: ${instead}`, 1, { cause: error });
     }
     await pause(nodeClock, RETRY_MS);
   }

@@ -91,7 +91,7 @@ async function connect(channel: Channel, deadline: number): Promise<void> {
   const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, deadline - Date.now());
   if (await Endpoints.hasAnswered(channel, timeoutMs)) return;
   const target = channel.getChannel().getTarget();
-  throw new RpcError(Code.UNAVAILABLE, `No connection established: ${target} does not answer`);
+  throw new RpcError(Code.UNAVAILABLE, `No connection established: ${target} does not respond`);
 }
 
 /** When one endpoint's turn ends, so that each gets one. */

@@ -9,7 +9,7 @@ export class CompactedError extends Error {
 
   constructor(compactRevision?: number, options?: ErrorOptions) {
     const before = compactRevision === undefined ? "" : ` before revision ${String(compactRevision)}`;
-    super(`the history${before} has been compacted: read the present state and watch from there on`, options);
+    super(`the history${before} has been compacted: read the current state and watch from its revision`, options);
     this.compactRevision = compactRevision;
   }
 }

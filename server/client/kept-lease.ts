@@ -87,7 +87,7 @@ export class KeptLease {
 
   /** Keeps it alive no more; it ends by itself after its time to live. */
   stop(): void {
-    this.#finish("the lease is not kept alive any more");
+    this.#finish("the client has stopped renewing the lease");
   }
 
   #finish(reason: string): void {
@@ -97,7 +97,7 @@ export class KeptLease {
   async #watchDeadline(): Promise<void> {
     while (!this.lost.aborted) {
       const leftMs = this.#aliveUntilMs - this.#timing.nowMs();
-      if (leftMs <= 0) return this.#finish("the lease has expired: no server has answered in time");
+      if (leftMs <= 0) return this.#finish("the lease has expired: no server responded to a renewal in time");
       await this.#timing.sleep(leftMs, this.lost);
     }
   }

@@ -168,7 +168,10 @@ export class KeySpace {
   }
 
   #change({ type, kv, prevKv }: Event): Change {
-    if (kv === undefined) throw new TypeError("an event without a key: the server speaks another protocol");
+    if (kv === undefined)
+      throw new TypeError(
+        "the server sent a watch event without a key: check that the endpoint serves the etcd v3 API",
+      );
     const entry = new Entry(kv, this.#prefixBytes);
     const previous = prevKv && new Entry(prevKv, this.#prefixBytes);
     return type === Event_EventType.DELETE

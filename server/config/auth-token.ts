@@ -27,8 +27,8 @@ export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
   const options = new Map<string, string>();
   for (const pair of pairs) {
     const [name = "", value, ...rest] = pair.split("=");
-    if (value === undefined || rest.length > 0) return invalid(`${JSON.stringify(pair)} is not name=value`);
-    if (options.has(name)) return invalid(`${name} is given twice`);
+    if (value === undefined || rest.length > 0) return invalid(`${JSON.stringify(pair)} must have the form name=value`);
+    if (options.has(name)) return invalid(`${name} is set twice`);
     options.set(name, value);
   }
   switch (kind) {
@@ -39,7 +39,7 @@ export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
     case "jwt":
       return signed(options);
     default:
-      return invalid(`there are no tokens of kind ${JSON.stringify(kind)}: use "simple" or "jwt"`);
+      return invalid(`unknown token type ${JSON.stringify(kind)}: use "simple" or "jwt"`);
   }
 }
 
@@ -53,7 +53,7 @@ function signed(options: ReadonlyMap<string, string>): Parsed<AuthTokenConfig> {
   if (!signMethod) return invalid("jwt needs a sign-method, such as sign-method=RS256");
   const ttl = options.get("ttl");
   const ttlMs = ttl ? parseDuration(ttl) : accepted(DEFAULT_TTL_MS);
-  if (!ttlMs.ok) return invalid(`ttl is ${JSON.stringify(ttl)}: it has to be a duration such as 5m`);
+  if (!ttlMs.ok) return invalid(`ttl must be a duration such as 5m, not ${JSON.stringify(ttl)}`);
   return accepted({
     kind: "jwt",
     signMethod,

@@ -19,7 +19,9 @@ export function parseAutoCompaction(mode: string, retention: string): Parsed<Aut
   const amount = /^\+?\d+$/.test(retention) ? Number(retention) : undefined;
   if (mode === "revision") {
     if (amount === undefined) {
-      return rejected(`--auto-compaction-retention=${retention} must be a number of revisions in mode revision`);
+      return rejected(
+        `--auto-compaction-retention=${retention} must be a number of revisions if --auto-compaction-mode is revision`,
+      );
     }
     return accepted(amount === 0 ? { mode: "off" } : { mode, retentionRevisions: amount });
   }

@@ -69,12 +69,12 @@ const ONLY_IN_SECTION = new Set(flagsIn(DISCOVERY));
 
 /** Keys of a section that are accepted and do nothing, and why. */
 const WITHOUT_EFFECT: ReadonlyMap<string, string> = new Map([
-  ["discovery-config.client.max-request-bytes", "The messages of discovery are all small."],
-  ["discovery-config.client.max-recv-bytes", "The messages of discovery are all small."],
+  ["discovery-config.client.max-request-bytes", "Discovery messages are small, so they need no size limit."],
+  ["discovery-config.client.max-recv-bytes", "Discovery messages are small, so they need no size limit."],
   [
     // etcd hands it to its client, where gRPC puts the endpoint's host over it.
     "discovery-config.client.secure.server-name",
-    "The service's certificate has to be for the endpoint's host, as in etcd.",
+    "As in etcd, the discovery service's certificate must be valid for the endpoint's host.",
   ],
 ]);
 
@@ -126,11 +126,11 @@ function readEntry(path: string, { key, flag, inSection, value }: Entry): ReadEn
     const why = WITHOUT_EFFECT.get(key);
     if (why !== undefined) return passedOver(`${key} is accepted and has no effect`, { path, help: why });
     return inSection && withYamlBoolean(value) !== false
-      ? refusal(`${key} in ${path} is no setting: remove it or correct its name`)
+      ? refusal(`unknown setting ${key} in ${path}: remove it or correct its name`)
       : passedOver("unrecognized key in the configuration file", { path, key });
   }
   const text = textOf(option, value);
-  if (text === undefined) return refusal(`invalid value for ${key} in ${path}: not a value of this kind`);
+  if (text === undefined) return refusal(`invalid value for ${key} in ${path}: the value has the wrong type`);
   // A path with a replaced character would name another file.
   if (text.includes("\uFFFD")) return refusal(`invalid value for ${key} in ${path}: not UTF-8; save the file as UTF-8`);
   const parsed = parseOptionValue(option, text);
@@ -149,7 +149,9 @@ type Document =
 function parseDocument(text: string): Document {
   try {
     const value: unknown = parseGoYaml(text) ?? {};
-    return isMapping(value) ? { ok: true, value } : { ok: false, reason: "it is not a mapping of keys to values" };
+    return isMapping(value)
+      ? { ok: true, value }
+      : { ok: false, reason: "the file must contain a mapping of keys to values" };
   } catch (error) {
     return { ok: false, reason: error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error) };
   }

@@ -16,7 +16,7 @@ export const FEATURE_GATES = {
   CompactHashCheck: {
     default: false,
     stage: "alpha",
-    help: "The leader compares the members' compaction hashes.",
+    help: "The leader periodically compares the members' compaction hashes.",
   },
   ConsensusThread: {
     default: false,
@@ -27,37 +27,37 @@ export const FEATURE_GATES = {
   FastLeaseKeepAlive: {
     default: true,
     stage: "beta",
-    help: "The leader renews a lease that it knows without waiting for its log to be applied. With --compatibility=3.7 only.",
+    help: "The leader renews a known lease without waiting until its log is applied. Requires --compatibility=3.7.",
   },
   InitialCorruptCheck: {
     default: false,
     stage: "alpha",
-    help: "A member compares its data with the others before it serves.",
+    help: "A member compares its data with its peers' data before it serves clients.",
   },
   LeaseCheckpoint: {
     default: false,
     stage: "alpha",
-    help: "The leader tells the others how long leases still have, so that a new leader does not renew them.",
+    help: "The leader replicates the remaining TTLs of leases, so that a leader change does not reset them.",
   },
   LeaseCheckpointPersist: {
     default: false,
     stage: "alpha",
-    help: "That knowledge survives a restart. Needs LeaseCheckpoint.",
+    help: "Lease checkpoints are stored on disk and survive a restart. Requires LeaseCheckpoint.",
   },
   PriorityRequest: {
     default: false,
     stage: "alpha",
-    help: "A member that is behind with applying its log still revokes leases. With --compatibility=3.7 only.",
+    help: "A member accepts lease revocations even if it is far behind in applying its log. Requires --compatibility=3.7.",
   },
   SetMemberLocalAddr: {
     default: false,
     stage: "alpha",
-    help: "Peers are called from the first address that this member advertises.",
+    help: "A member connects to its peers from the first address that it advertises.",
   },
   StopGRPCServiceOnDefrag: {
     default: false,
     stage: "alpha",
-    help: "Clients are sent away while the member defragments.",
+    help: "A member reports that its gRPC service is unavailable while it defragments.",
   },
   TxnModeWriteWithSharedBuffer: {
     default: true,

@@ -5,27 +5,35 @@ import { OPTION_GROUPS } from "./options.ts";
 import type { OptionGroup } from "./options.ts";
 import type { Option } from "./option.ts";
 
-const INTRODUCTION = `# Flags of the server
+const INTRODUCTION = `# Server flags
 
 <!-- Generated from server/config by \`npm run generate\`. -->
 
-The server takes etcd 3.7's flags and etcd 3.6's \`--experimental-*\` flags. \`--discovery\` and \`--discovery-proxy\` need \`--compatibility=3.6\`.
-\`-x\`, \`--x\`, \`--x=value\` and \`--x value\` are all one; a flag that is true or
-false takes its value only after \`=\`; the later of two wins. Durations are written \`100ms\`, \`1m30s\`, \`2h\`.
+The server accepts the flags of etcd 3.7 and the \`--experimental-*\` flags of etcd 3.6. In the tables below, the status
+**works** means that a flag has the same effect as in etcd. The status **ignored** means that Kvorum accepts the flag, but it
+has no effect. \`--discovery\` and \`--discovery-proxy\` require \`--compatibility=3.6\`.
 
-Every flag can also be set in the environment, but not in both places at once. With \`--config-file\` (or
-\`ETCD_CONFIG_FILE\`) the flags' names are keys of a YAML or JSON file, those for TLS without their prefix under
-\`client-transport-security\` and \`peer-transport-security\`; other flags and the environment are then ignored. What
-concerns v3 discovery is under \`discovery-config\` alone, in etcd's form: \`token\` and \`client\`, with \`endpoints\`, the times
-in nanoseconds, and two mappings more, \`secure\` (\`cert\`, \`key\`, \`cacert\`, \`insecure-transport\`,
-\`insecure-skip-tls-verify\`) and \`auth\` (\`username\`, \`password\`). \`server-name\` under \`secure\` is accepted without effect,
-as in etcd: the certificate has to be for the endpoint's host.
+## Ways to set a flag
 
-The file is read as etcd reads it. It may be UTF-8, or UTF-16 with a byte-order mark. Keys ignore case, and the last of two equal keys
-wins. Booleans and numbers follow YAML 1.1: \`yes\`, \`no\`, \`on\`, \`off\`, \`y\` and \`n\` are booleans, and \`010\` is octal.
-Unlike etcd, Kvorum refuses two spellings of one key, and settings in a second YAML document.
+**Command line.** \`--name=value\`, \`--name value\` and the same forms with a single dash are equivalent. A boolean flag takes a
+value only after \`=\`, as in \`--pre-vote=false\`. If a flag is repeated, the last value wins. Durations look like \`100ms\`,
+\`1m30s\` or \`2h\`.
 
-**works**: as in etcd. **ignored**: accepted, without effect.
+**Environment.** Each flag has an environment variable. If a flag is set both there and on the command line, the server
+refuses to start.
+
+**Configuration file.** \`--config-file\` or \`ETCD_CONFIG_FILE\` names a YAML or JSON file. The server then ignores all other flags
+and environment variables. The keys of the file are the flag names, with these exceptions:
+
+- TLS settings go under \`client-transport-security\` and \`peer-transport-security\`, without the \`peer-\` prefix.
+- Settings for v3 discovery go under \`discovery-config\`, which has the keys \`token\` and \`client\`. \`client\` contains \`endpoints\`,
+  the timeouts in nanoseconds, \`secure\` (\`cert\`, \`key\`, \`cacert\`, \`insecure-transport\`, \`insecure-skip-tls-verify\`) and \`auth\`
+  (\`username\`, \`password\`). As in etcd, \`server-name\` under \`secure\` has no effect, so the certificate must be valid for the
+  endpoint's host.
+
+Kvorum parses the file as etcd does. The file may be UTF-8, or UTF-16 with a byte-order mark. Keys are case-insensitive, and
+if a key is repeated, the last value wins. Booleans and numbers follow YAML 1.1: \`yes\`, \`no\`, \`on\`, \`off\`, \`y\` and \`n\` are
+booleans, and \`010\` is octal. Unlike etcd, Kvorum rejects two spellings of one key, and settings in a second YAML document.
 `;
 
 /** The reference of all flags, in Markdown. */
@@ -34,7 +42,7 @@ export function flagsReference(): string {
 }
 
 function section({ title, options }: OptionGroup): string {
-  return `## ${title}\n\n${table(["Flag", "Environment", "Default", "Status", "What it does"], options.map(row))}`;
+  return `## ${title}\n\n${table(["Flag", "Environment", "Default", "Status", "Description"], options.map(row))}`;
 }
 
 function row(option: Option): readonly string[] {
@@ -54,8 +62,8 @@ function gatesSection(): string {
     return [`\`${name}\``, gate.stage, `\`${gate.default}\``, gateStatus(name), gate.help];
   });
   const note =
-    "`--feature-gates` also takes `AllAlpha` and `AllBeta`, which set every gate of their stage that is not named.\n";
-  return `## Feature gates\n\n${note}\n${table(["Gate", "Stage", "Default", "Status", "What it does"], rows)}`;
+    "`--feature-gates` also accepts `AllAlpha` and `AllBeta`. They set every gate of their stage that is not set by name.\n";
+  return `## Feature gates\n\n${note}\n${table(["Gate", "Stage", "Default", "Status", "Description"], rows)}`;
 }
 
 /** Columns are padded, as the formatter would. */

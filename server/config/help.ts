@@ -6,19 +6,19 @@ import type { Option } from "./option.ts";
 export const USAGE = `Usage:
 
   etcd [flags]
-    Start a member. Every flag can also be set as ETCD_<FLAG>, for instance ETCD_DATA_DIR for --data-dir.
+    Start a member. Every flag has an environment variable, such as ETCD_DATA_DIR for --data-dir.
 
   etcd --config-file FILE
-    Start a member with the settings of a YAML or JSON file. Other flags and the environment are then ignored.
+    Start a member with the settings in a YAML or JSON file. Other flags and environment variables are ignored.
 
   etcd --version
-    Show the version.
+    Print the version.
 
   etcd -h | --help
-    Show all flags.
+    List all flags.
 `;
 
-const STATUS_NOTES = { works: "", ignored: " (Accepted without effect.)" } as const;
+const STATUS_NOTES = { works: "", ignored: " (Accepted, but has no effect.)" } as const;
 
 /** The text of `--help`: every flag under its heading, with its default. */
 export function helpText(): string {

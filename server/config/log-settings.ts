@@ -36,7 +36,7 @@ export function flawOfLogOutputs(settings: Settings): string | undefined {
   const outputs = settings.get("log-outputs");
   if (outputs.length > 1 && outputs.includes("default")) return `multi logoutput for "default" is not supported yet`;
   if (outputs.includes(JOURNAL)) {
-    return `--log-outputs=${JOURNAL} is not built: use "stderr", which systemd brings to the journal by itself`;
+    return `--log-outputs=${JOURNAL} is not supported: use "stderr", which systemd forwards to the journal`;
   }
   const files = outputs.filter((output) => !STREAMS.includes(output));
   if (settings.get("enable-log-rotation") && files.length !== 1) {

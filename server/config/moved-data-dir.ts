@@ -18,8 +18,9 @@ export function refuseMovedDataDir(
   if (former === undefined || resolve(former) === resolve(dataDir)) return undefined;
   if (!holdsMember(former, readFile) || holdsMember(dataDir, readFile)) return undefined;
   return refusal(
-    `${path} names the data dir ${JSON.stringify(dataDir)}, which holds no member. An older release read this file differently ` +
-      `and kept its data in ${JSON.stringify(former)}: move that folder, or write data-dir: ${JSON.stringify(former)}`,
+    `${path} sets the data directory to ${JSON.stringify(dataDir)}, which contains no member. An ` +
+      `older release read this file differently and stored its data in ${JSON.stringify(former)}: move ` +
+      `that directory, or set data-dir: ${JSON.stringify(former)}`,
   );
 }
 

@@ -7,68 +7,72 @@ export const MONITORING_OPTIONS = [
     kind: "bool",
     default: "false",
     status: "ignored",
-    help: "Serve Go's runtime profiles under /debug/pprof/. This server is not a Go program.",
+    help: "Serve Go's runtime profiles under /debug/pprof/. Kvorum is not a Go program.",
   },
   {
     name: "metrics",
     kind: "string",
     default: "basic",
     status: "works",
-    help: 'Detail of the metrics: "basic", or "extensive" for histograms of every RPC as well.',
+    help: 'Level of detail of the metrics: "basic", or "extensive" to add a latency histogram for each RPC.',
   },
   {
     name: "listen-metrics-urls",
     kind: "urls",
     default: "",
     status: "works",
-    help: "More URLs for /metrics, /health, /livez and /readyz, so that probes need no client certificate.",
+    help:
+      "Additional URLs that serve /metrics, /health, /livez and /readyz, for " +
+      "example for probes without a client certificate.",
   },
 ] as const satisfies readonly Option[];
 
 /** What is logged, how and where to. */
 export const LOGGING_OPTIONS = [
-  { name: "logger", kind: "string", default: "zap", status: "works", help: 'Form of the log. Only "zap" is known.' },
+  { name: "logger", kind: "string", default: "zap", status: "works", help: 'Logger to use. Only "zap" is supported.' },
   {
     name: "log-outputs",
     kind: "strings",
     default: "default",
     status: "works",
-    help: 'Where log lines go: "stderr", "stdout", "default" (stderr), or the path of a file; several separated by commas.',
+    help: 'Comma-separated destinations of the log: "stderr", "stdout", "default" (stderr), or the path of a file.',
   },
   {
     name: "log-level",
     kind: "string",
     default: "info",
     status: "works",
-    help: "Least level that is logged: debug, info, warn, error, panic or fatal.",
+    help: "Minimum level to log: debug, info, warn, error, panic or fatal.",
   },
   {
     name: "log-format",
     kind: "string",
     default: "json",
     status: "works",
-    help: 'Form of a log line: "json", or "console" for people.',
+    help: 'Format of the log: "json", or "console" for human-readable lines.',
   },
   {
     name: "enable-log-rotation",
     kind: "bool",
     default: "false",
     status: "works",
-    help: "Rotate the log file that --log-outputs names.",
+    help: "Rotate the log file that is set in --log-outputs.",
   },
   {
     name: "log-rotation-config-json",
     kind: "string",
     default: '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
     status: "works",
-    help: "When to rotate: maxsize (megabytes), maxage (days to keep), maxbackups (files to keep), localtime, compress.",
+    help:
+      "Log rotation settings as JSON: maxsize (megabytes), maxage (days to keep), " +
+      "maxbackups (files to keep), localtime and compress.",
   },
   {
     name: "warning-unary-request-duration",
     kind: "duration",
     default: "300ms",
     status: "works",
-    help: "A request that takes longer is logged as a warning.",
+    help: "Log a warning for a request that takes longer than this.",
   },
 ] as const satisfies readonly Option[];
 
@@ -86,27 +90,27 @@ export const TRACING_OPTIONS = [
     kind: "string",
     default: "localhost:4317",
     status: "works",
-    help: "Address of the collector, for OTLP over gRPC.",
+    help: "Address of the OpenTelemetry collector (OTLP over gRPC).",
   },
   {
     name: "distributed-tracing-service-name",
     kind: "string",
     default: "etcd",
     status: "works",
-    help: "Service name in the spans, the same for all members.",
+    help: "Service name in the spans. Use the same name for all members.",
   },
   {
     name: "distributed-tracing-instance-id",
     kind: "string",
     default: "",
     status: "works",
-    help: "Instance name in the spans, another one for each member.",
+    help: "Instance ID in the spans. Use a different ID for each member.",
   },
   {
     name: "distributed-tracing-sampling-rate",
     kind: "int",
     default: "0",
     status: "works",
-    help: "Calls to trace of each million; a caller's own decision goes first.",
+    help: "Number of calls to trace per million. A caller's own sampling decision takes precedence.",
   },
 ] as const satisfies readonly Option[];

@@ -7,56 +7,58 @@ export const TUNING_OPTIONS = [
     kind: "duration",
     default: "0s",
     status: "works",
-    help: "Time between two comparisons of the whole data of all members. 0: never.",
+    help: "Interval between corruption checks, which compare the hashes of all members' data. 0 disables the checks.",
   },
   {
     name: "compact-hash-check-time",
     kind: "duration",
     default: "1m",
     status: "works",
-    help: "Time between two comparisons of the members' compaction hashes, with the feature gate CompactHashCheck.",
+    help: "Interval between comparisons of the members' compaction hashes. Requires the feature gate CompactHashCheck.",
   },
   {
     name: "compaction-batch-limit",
     kind: "int",
     default: "1000",
     status: "works",
-    help: "Revisions that one step of a compaction removes.",
+    help: "Maximum number of revisions that one compaction batch deletes.",
   },
   {
     name: "compaction-sleep-interval",
     kind: "duration",
     default: "10ms",
     status: "works",
-    help: "Pause between two steps of a compaction.",
+    help: "Pause between compaction batches.",
   },
   {
     name: "watch-progress-notify-interval",
     kind: "duration",
     default: "10m",
     status: "works",
-    help: "Time between two progress notices to a watcher that asked for them.",
+    help: "Interval between progress notifications for watchers that request them.",
   },
   {
     name: "warning-apply-duration",
     kind: "duration",
     default: "100ms",
     status: "works",
-    help: "An entry that takes longer to apply is logged as a warning.",
+    help: "Log a warning for an entry that takes longer than this to apply.",
   },
   {
     name: "bootstrap-defrag-threshold-megabytes",
     kind: "uint",
     default: "0",
     status: "works",
-    help: "Defragment at the start if that frees at least so many megabytes. 0: never.",
+    help: "Defragment at startup if that frees at least this many megabytes. 0 disables it.",
   },
   {
     name: "downgrade-check-time",
     kind: "duration",
     default: "5s",
     status: "ignored",
-    help: "Time between two looks at a downgrade in progress: here with the look at all versions, every 4 s.",
+    help:
+      "Interval between checks of a downgrade in progress. Kvorum checks " +
+      "every 4 s, together with the members' versions.",
   },
 ] as const satisfies readonly Option[];
 
@@ -67,14 +69,14 @@ export const UNSAFE_OPTIONS = [
     kind: "bool",
     default: "false",
     status: "works",
-    help: "Make a cluster of one out of this member's data, whatever the others say.",
+    help: "Start a new one-member cluster from this member's data, and remove all other members from it.",
   },
   {
     name: "unsafe-no-fsync",
     kind: "bool",
     default: "false",
     status: "works",
-    help: "Do not wait for the disk. A power cut then loses acknowledged writes.",
+    help: "Do not sync writes to disk. A power failure can then lose acknowledged writes.",
   },
 ] as const satisfies readonly Option[];
 
@@ -85,7 +87,7 @@ export const GENERAL_OPTIONS = [
     kind: "string",
     default: "",
     status: "works",
-    help: "YAML or JSON file with the flags' names as keys. All other flags and the environment are then ignored.",
+    help: "YAML or JSON file whose keys are flag names. If set, all other flags and environment variables are ignored.",
   },
-  { name: "version", kind: "bool", default: "false", status: "works", help: "Show the version and end." },
+  { name: "version", kind: "bool", default: "false", status: "works", help: "Print the version and exit." },
 ] as const satisfies readonly Option[];

@@ -48,7 +48,7 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   { title: "Distributed tracing", options: TRACING_OPTIONS },
   { title: "Tuning", options: TUNING_OPTIONS },
   { title: "Unsafe", options: UNSAFE_OPTIONS },
-  { title: "Old names", options: ALIAS_OPTIONS },
+  { title: "Former flag names", options: ALIAS_OPTIONS },
 ];
 
 const FLAGS: ReadonlyMap<string, Option> = new Map(
@@ -69,7 +69,7 @@ export function optionNamed(name: OptionName): Option {
 }
 
 function optionOfAlias(alias: Alias): Option {
-  const help = `Old name of ${replacementOf(alias)}.`;
+  const help = `Former name of ${replacementOf(alias)}.`;
   if (alias.gate !== undefined) {
     const gate = FEATURE_GATES[alias.gate];
     return { name: alias.name, kind: "bool", default: String(gate.default), status: "works", help };

@@ -13,7 +13,7 @@ export function flagsOfRelease(given: Given, commandLine: Given): WithEnvironmen
   const { release, removedFlags, unknownGates } = compatibilityNamed(given.get("compatibility"));
   const where = `--compatibility=${minorText(release)}`;
   const gate = unknownGates.find((name) => given.get("feature-gates")?.includes(name));
-  if (gate !== undefined) return usageError(`unrecognized feature gate: ${gate} (not with ${where})`);
+  if (gate !== undefined) return usageError(`unrecognized feature gate: ${gate} (not available with ${where})`);
   const isRemoved = (name: string): boolean => removedFlags?.test(name) ?? false;
   const advice = `removed with ${where}`;
   const typed = [...commandLine.keys()].find(isRemoved);

@@ -20,7 +20,11 @@ export function settingWarnings(settings: Settings, config: Config): readonly Co
       ? [warning("exceeded recommended request limit", { "max-request-bytes": String(config.maxRequestBytes) })]
       : []),
     ...(config.featureGates.LeaseCheckpoint && !config.featureGates.LeaseCheckpointPersist
-      ? [warning("LeaseCheckpoint is on without LeaseCheckpointPersist: a restart forgets the remaining times")]
+      ? [
+          warning(
+            "LeaseCheckpoint is enabled without LeaseCheckpointPersist, so a restart resets the remaining TTLs of leases",
+          ),
+        ]
       : []),
     ...authWarnings(settings, config),
     ...clientTlsWarnings(settings, config),
@@ -30,7 +34,9 @@ export function settingWarnings(settings: Settings, config: Config): readonly Co
 
 function nameWarnings(config: Config): readonly ConfigWarning[] {
   if (config.name !== optionNamed("name").default) return [];
-  return [warning("the member has the default name: give every member its own with --name", { name: config.name })];
+  return [
+    warning("the member has the default name: set a unique name for each member with --name", { name: config.name }),
+  ];
 }
 
 function authWarnings(settings: Settings, { authToken, bcryptCost }: Config): readonly ConfigWarning[] {

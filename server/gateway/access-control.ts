@@ -81,7 +81,7 @@ function hostOf({ headers }: IncomingMessage): string {
 
 function wrongHost(host: string): string {
   return (
-    `This server is not known under the name ${JSON.stringify(host)} in the Host header, and answers no web page that a ` +
-    `forged name may have led here (DNS rebinding, CVE-2018-5702). Use TLS, or add the name: --host-whitelist ${JSON.stringify(host)}\n`
+    `The Host header ${JSON.stringify(host)} is not allowed. The server rejects unknown host names to prevent DNS ` +
+    `rebinding (CVE-2018-5702). Use TLS, or allow the name with --host-whitelist ${JSON.stringify(host)}\n`
   );
 }

@@ -65,7 +65,8 @@ async function parseElsewhere(typeName: string, text: string, asker?: JsonAsker)
 }
 
 async function jsonElsewhere(typeName: string, content: Uint8Array, asker?: JsonAsker): Promise<string> {
-  if (content.length > MAX_AS_JSON) throw new RpcError(Code.RESOURCE_EXHAUSTED, "the answer is too large for JSON");
+  if (content.length > MAX_AS_JSON)
+    throw new RpcError(Code.RESOURCE_EXHAUSTED, "the response is too large for JSON: request less data, or use gRPC");
   const result = await thread.translate({ typeName, content }, asker);
   if ("failure" in result) throw new Error(result.failure);
   return result.content as string;

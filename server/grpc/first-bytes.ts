@@ -8,8 +8,9 @@ const FIRST_BYTES_TIMEOUT_MS = 5 * 60 * 1000;
 
 /** Of a caller that ended a fresh TLS connection; members that refuse a certificate's names do, having no alert to send. */
 export const HUNG_UP =
-  "hung up in or right after the TLS handshake without a word, which means as much as " +
-  '"remote error: tls: bad certificate" if the caller is a member: it does not accept this server\'s certificate';
+  "the connection was closed during or right after the TLS handshake without any data; " +
+  'from a member, this is equivalent to "remote error: tls: bad certificate" and means ' +
+  "that it does not accept this server's certificate";
 
 /**
  * What a connection says first, as much of it as is enough, which is put back. Undefined: it ended or said nothing for too long.

@@ -15,7 +15,8 @@ const ENTRY_BYTES = 6;
 
 /** Calls `apply` for each setting of a frame, in their order. Throws a `ConnectionError` on values that there are not. */
 export function readSettings(payload: Uint8Array, apply: (setting: number, value: number) => void): void {
-  if (payload.length % ENTRY_BYTES !== 0) throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "SETTINGS cut off");
+  if (payload.length % ENTRY_BYTES !== 0)
+    throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "truncated SETTINGS frame");
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   for (let at = 0; at < payload.length; at += ENTRY_BYTES) {
     const setting = view.getUint16(at);

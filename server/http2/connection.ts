@@ -209,7 +209,7 @@ export class Connection<Owner> {
     let at = 0;
     for (; at < chunk.length && this.#prefaceRead < PREFACE.length; at++) {
       if (chunk[at] === PREFACE.charCodeAt(this.#prefaceRead++)) continue;
-      this.#output.goAway(0, ErrorCode.PROTOCOL_ERROR, "not the preface of HTTP/2");
+      this.#output.goAway(0, ErrorCode.PROTOCOL_ERROR, "invalid HTTP/2 connection preface");
       this.close();
       return undefined;
     }
@@ -221,7 +221,7 @@ export class Connection<Owner> {
     const { type, streamId } = this.#reader;
     if (!this.#hasSettings && type !== FrameType.SETTINGS) throw broken("the first frame is not SETTINGS");
     if (this.#block && (type !== FrameType.CONTINUATION || streamId !== this.#block.streamId))
-      throw broken("a header block is not whole yet");
+      throw broken("frame inside an unfinished header block");
     if (type === FrameType.DATA) return this.#onData();
     if (type === FrameType.HEADERS) return this.#onHeaders();
     if (type === FrameType.CONTINUATION) return this.#onContinuation();
@@ -230,18 +230,18 @@ export class Connection<Owner> {
     else if (type === FrameType.SETTINGS) this.#onSettings();
     else if (type === FrameType.PING) this.#onPing();
     else if (type === FrameType.PRIORITY) this.#requireStream(5);
-    else if (type === FrameType.PUSH_PROMISE) throw broken("a client cannot push");
+    else if (type === FrameType.PUSH_PROMISE) throw broken("PUSH_PROMISE from a client");
     // GOAWAY: the client begins nothing more, and is answered what it has begun. Other kinds are for other servers.
     return false;
   }
 
   #onData(): boolean {
     const { bytes, flags, streamId, from, to } = this.#reader;
-    if (streamId === 0) throw broken("DATA without a stream");
+    if (streamId === 0) throw broken("DATA on stream 0");
     const isPadded = (flags & Flag.PADDED) !== 0;
     const start = isPadded ? from + 1 : from;
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
-    if (start > end) throw broken("more padding than data");
+    if (start > end) throw broken("padding exceeds the DATA payload");
     this.#receiveOnConnection(to - from);
     const stream = this.streams.get(streamId);
     if (!stream || stream.isRequestOver) return this.#refuseData(streamId, stream);
@@ -260,14 +260,15 @@ export class Connection<Owner> {
 
   #receiveOnConnection(bytes: number): void {
     this.#receiveWindow -= bytes;
-    if (this.#receiveWindow < 0) throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "more data than allowed");
+    if (this.#receiveWindow < 0)
+      throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the connection's flow-control window");
     if (this.#receiveWindow > CONNECTION_WINDOW_BYTES / 2) return;
     this.#output.number(FrameType.WINDOW_UPDATE, 0, CONNECTION_WINDOW_BYTES - this.#receiveWindow);
     this.#receiveWindow = CONNECTION_WINDOW_BYTES;
   }
 
   #refuseData(streamId: number, stream: Stream<Owner> | undefined): false {
-    if (streamId > this.streams.lastId) throw broken("DATA for a stream that has not begun");
+    if (streamId > this.streams.lastId) throw broken("DATA on an idle stream");
     if (stream) this.streams.breakOff(stream, ErrorCode.STREAM_CLOSED);
     else if (!this.streams.isAbandoned(streamId)) this.streams.refuse(streamId, ErrorCode.STREAM_CLOSED);
     return false;
@@ -275,11 +276,11 @@ export class Connection<Owner> {
 
   #onHeaders(): boolean {
     const { bytes, flags, streamId, from, to } = this.#reader;
-    if (streamId % 2 === 0) throw broken("a client's streams have odd numbers");
+    if (streamId % 2 === 0) throw broken("client stream IDs must be odd");
     const isPadded = (flags & Flag.PADDED) !== 0;
     const start = from + (isPadded ? 1 : 0) + (flags & Flag.PRIORITY ? 5 : 0);
     const end = isPadded ? to - (bytes[from] ?? 0) : to;
-    if (start > end) throw broken("more padding than headers");
+    if (start > end) throw broken("padding exceeds the HEADERS payload");
     const isEnd = (flags & Flag.END_STREAM) !== 0;
     if (flags & Flag.END_HEADERS) return this.#onBlock(streamId, this.#decoder.decode(bytes, start, end), isEnd);
     this.#block = new HeaderBlock(streamId, isEnd, this.#limits.maxHeaderListBytes);
@@ -289,7 +290,7 @@ export class Connection<Owner> {
 
   #onContinuation(): boolean {
     const block = this.#block;
-    if (!block) throw broken("CONTINUATION of nothing");
+    if (!block) throw broken("CONTINUATION without a preceding HEADERS");
     block.add(this.#reader.payload());
     if ((this.#reader.flags & Flag.END_HEADERS) === 0) return false;
     this.#block = undefined;
@@ -307,7 +308,7 @@ export class Connection<Owner> {
     }
     if (streamId <= streams.lastId) {
       if (streams.isAbandoned(streamId)) return false;
-      throw new ConnectionError(ErrorCode.STREAM_CLOSED, "HEADERS for a stream that is over");
+      throw new ConnectionError(ErrorCode.STREAM_CLOSED, "HEADERS on a closed stream");
     }
     streams.lastId = streamId;
     const refusal = this.#refusalOf(headers);
@@ -335,7 +336,7 @@ export class Connection<Owner> {
   #onReset(): void {
     const { streamId } = this.#reader;
     this.#requireStream(4);
-    if (streamId > this.streams.lastId) throw broken("RST_STREAM for a stream that has not begun");
+    if (streamId > this.streams.lastId) throw broken("RST_STREAM on an idle stream");
     const stream = this.streams.get(streamId);
     if (stream) this.streams.giveUp(stream);
   }
@@ -346,12 +347,12 @@ export class Connection<Owner> {
     const increment = readUint31(bytes, from);
     if (streamId === 0) {
       const { sender } = this.streams;
-      if (increment === 0) throw broken("WINDOW_UPDATE by nothing");
+      if (increment === 0) throw broken("WINDOW_UPDATE with an increment of 0");
       sender.window += increment;
       if (sender.window > MAX_WINDOW_BYTES) throw new ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "window too large");
       return;
     }
-    if (streamId > this.streams.lastId) throw broken("WINDOW_UPDATE for a stream that has not begun");
+    if (streamId > this.streams.lastId) throw broken("WINDOW_UPDATE on an idle stream");
     const stream = this.streams.get(streamId);
     if (!stream) return;
     if (increment === 0) this.streams.breakOff(stream, ErrorCode.PROTOCOL_ERROR);
@@ -362,7 +363,7 @@ export class Connection<Owner> {
 
   #onSettings(): void {
     const { flags, streamId } = this.#reader;
-    if (streamId !== 0) throw broken("SETTINGS of a stream");
+    if (streamId !== 0) throw broken("SETTINGS on a stream other than 0");
     if (flags & Flag.ACK) {
       this.#requireLength(0);
       return;
@@ -390,12 +391,12 @@ export class Connection<Owner> {
 
   #spend(frames: number): void {
     if (!this.#allowance.spend(this.#nowMs, this.streams.progress, frames))
-      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many frames that ask for nothing");
+      throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many frames without a request");
   }
 
   #onPing(): void {
     const { flags, streamId } = this.#reader;
-    if (streamId !== 0) throw broken("PING of a stream");
+    if (streamId !== 0) throw broken("PING on a stream other than 0");
     this.#requireLength(8);
     const mark = this.#reader.payload();
     if (flags & Flag.ACK) {
@@ -409,13 +410,13 @@ export class Connection<Owner> {
   }
 
   #requireStream(bytes: number): void {
-    if (this.#reader.streamId === 0) throw broken("frame without a stream");
+    if (this.#reader.streamId === 0) throw broken("frame not allowed on stream 0");
     this.#requireLength(bytes);
   }
 
   #requireLength(bytes: number): void {
     if (this.#reader.to - this.#reader.from !== bytes)
-      throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "frame of a wrong length");
+      throw new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, "invalid frame length");
   }
 
   /** The client has heard that it should go: what it begins from now on is refused. */

@@ -83,8 +83,8 @@ export class HeaderDecoder {
     }
     if (first < 0x20) return this.#literal(0x0f);
     const size = this.#integer(0x1f);
-    if (size > MAX_TABLE_BYTES) throw malformed("table larger than offered");
-    if (!isFirst && !this.#table.isEmpty) throw malformed("change of the table's size among fields");
+    if (size > MAX_TABLE_BYTES) throw malformed("dynamic table size exceeds the advertised limit");
+    if (!isFirst && !this.#table.isEmpty) throw malformed("dynamic table size update after a header field");
     this.#table.resize(size);
     return undefined;
   }
@@ -118,7 +118,7 @@ export class HeaderDecoder {
     const length = this.#integer(0x7f);
     const from = this.#at;
     const to = from + length;
-    if (to > this.#to) throw malformed("string ends after its block");
+    if (to > this.#to) throw malformed("string extends beyond the block");
     this.#at = to;
     if (!isHuffman) return byteString(this.#bytes.subarray(from, to));
     const target = length <= SHORT_BYTES ? this.#scratch : new Uint8Array(decodedBytesMax(length));
@@ -128,7 +128,7 @@ export class HeaderDecoder {
   }
 
   #byte(): number {
-    if (this.#at >= this.#to) throw malformed("block ends within a field");
+    if (this.#at >= this.#to) throw malformed("truncated header field");
     return this.#bytes[this.#at++] ?? 0;
   }
 }

@@ -28,7 +28,7 @@ export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeOf">): void {
   let sinceMs = performance.now();
   metrics.gaugeOf(
     "kvorum_event_loop_delay_seconds",
-    "How late the event loop was since the last scrape, by quantile; 1 is the longest delay.",
+    "Event-loop delay since the last scrape, by quantile. Quantile 1 is the maximum.",
     () => {
       const lateTurns = ((performance.now() - sinceMs) / MOMENT_MS) * LATE_SHARE;
       const latePercent = Math.min(99, (lateTurns / Math.max(1, turns.count)) * 100);
@@ -45,7 +45,7 @@ export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeOf">): void {
   );
   // A scrape reads metrics in the order of their registration, so these cover the same interval as the one above.
   for (const [part, { help }] of Object.entries(LAG)) {
-    const text = `The ${help} of the event loop's delays since the last scrape, one for each iteration.`;
+    const text = `The ${help} of the event-loop delay since the last scrape, sampled once per iteration.`;
     metrics.gaugeOf(`nodejs_eventloop_lag_${part}_seconds`, text, () => lag.get(part) ?? 0);
   }
 }

@@ -65,7 +65,7 @@ export function collectGarbagePauses(registry: Registry): { readonly lastUnixSec
   observer.observe({ entryTypes: ["gc"] });
   registerReading(registry, {
     name: NAME,
-    help: "How long V8's garbage collector held the program each time, in the last five to ten minutes.",
+    help: "Duration of V8's garbage collection pauses in the last five to ten minutes.",
     type: "summary",
     read: () => pauses.samples(performance.now()),
   });

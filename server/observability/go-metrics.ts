@@ -14,39 +14,43 @@ interface Look {
 type Row = readonly [name: string, help: string, read: (look: Look) => number];
 
 const none = (): number => 0;
-const NOTHING_LIKE_IT = "Node has nothing like it: always 0.";
+const NOTHING_LIKE_IT = "Always 0, because Node.js has no equivalent.";
 
 const MEMORY: readonly Row[] = [
-  ["alloc_bytes", "Bytes of V8's heap and of buffers in use.", ({ memory }) => memory.heapUsed + memory.external],
+  ["alloc_bytes", "Bytes in use in V8's heap and in buffers.", ({ memory }) => memory.heapUsed + memory.external],
   ["buck_hash_sys_bytes", NOTHING_LIKE_IT, none],
-  ["gc_sys_bytes", "Bytes that V8 has taken outside its heap.", ({ heap }) => heap.malloced_memory],
+  ["gc_sys_bytes", "Bytes that V8 has allocated outside its heap.", ({ heap }) => heap.malloced_memory],
   ["heap_alloc_bytes", "Bytes of V8's heap in use.", ({ memory }) => memory.heapUsed],
   ["heap_idle_bytes", "Bytes of V8's heap not in use.", ({ memory }) => memory.heapTotal - memory.heapUsed],
   ["heap_inuse_bytes", "Bytes of V8's heap in use.", ({ memory }) => memory.heapUsed],
-  ["heap_objects", "V8 does not count its objects: always 0.", none],
+  ["heap_objects", "Always 0, because V8 does not count its objects.", none],
   ["heap_released_bytes", NOTHING_LIKE_IT, none],
-  ["heap_sys_bytes", "Bytes of V8's heap.", ({ memory }) => memory.heapTotal],
+  ["heap_sys_bytes", "Total size of V8's heap in bytes.", ({ memory }) => memory.heapTotal],
   ["mcache_inuse_bytes", NOTHING_LIKE_IT, none],
   ["mcache_sys_bytes", NOTHING_LIKE_IT, none],
   ["mspan_inuse_bytes", NOTHING_LIKE_IT, none],
   ["mspan_sys_bytes", NOTHING_LIKE_IT, none],
-  ["next_gc_bytes", "Size of V8's heap that it will not exceed.", ({ heap }) => heap.heap_size_limit],
+  ["next_gc_bytes", "Size limit of V8's heap in bytes.", ({ heap }) => heap.heap_size_limit],
   ["other_sys_bytes", "Bytes of buffers outside V8's heap.", ({ memory }) => memory.external],
   ["stack_inuse_bytes", NOTHING_LIKE_IT, none],
   ["stack_sys_bytes", NOTHING_LIKE_IT, none],
-  ["sys_bytes", "Bytes of memory of this process.", ({ memory }) => memory.rss],
+  ["sys_bytes", "Resident memory of this process in bytes.", ({ memory }) => memory.rss],
 ];
 const TOTALS: readonly Row[] = [
-  ["alloc_bytes_total", "V8 does not count what it has allocated: always 0.", none],
-  ["frees_total", "V8 does not count what it has freed: always 0.", none],
-  ["mallocs_total", "V8 does not count what it has allocated: always 0.", none],
+  ["alloc_bytes_total", "Always 0, because V8 does not count allocations.", none],
+  ["frees_total", "Always 0, because V8 does not count frees.", none],
+  ["mallocs_total", "Always 0, because V8 does not count allocations.", none],
 ];
 const RUNTIME: readonly Row[] = [
   ["gc_gogc_percent", NOTHING_LIKE_IT, none],
-  ["gc_gomemlimit_bytes", "Size of V8's heap that it will not exceed.", ({ heap }) => heap.heap_size_limit],
-  ["goroutines", "Sockets, timers, requests and other things that the event loop waits for.", ({ handles }) => handles],
-  ["sched_gomaxprocs_threads", "Processors that this process may use.", () => availableParallelism()],
-  ["threads", "The event loop's; threads of V8 and of libuv's pool are not counted.", () => 1],
+  ["gc_gomemlimit_bytes", "Size limit of V8's heap in bytes.", ({ heap }) => heap.heap_size_limit],
+  [
+    "goroutines",
+    "Number of sockets, timers, requests and other resources that the event loop waits for.",
+    ({ handles }) => handles,
+  ],
+  ["sched_gomaxprocs_threads", "Number of processors that this process may use.", () => availableParallelism()],
+  ["threads", "Always 1, for the event loop. The threads of V8 and libuv are not counted.", () => 1],
 ];
 
 /**
@@ -63,7 +67,7 @@ export function collectGoMetrics(registry: Registry): void {
   register(registry, "go_memstats_last_gc_time_seconds", lastHelp, "gauge", lastUnixSeconds);
   registerReading(registry, {
     name: "go_info",
-    help: "What this program runs on, which is not Go.",
+    help: "The server's runtime, which is Node.js instead of Go.",
     type: "gauge",
     read: () => [{ labels: { version: `node ${process.version}` }, value: 1 }],
   });

@@ -16,7 +16,7 @@ export class ScrapeCounts {
     });
     registerReading(registry, {
       name: "promhttp_metric_handler_requests_total",
-      help: "Total number of scrapes by HTTP status code. Nothing here answers 503, which Go's handler may.",
+      help: "Total number of scrapes by HTTP status code. Unlike Go's handler, Kvorum never responds with 503.",
       type: "counter",
       read: () => [
         { labels: { code: "200" }, value: this.#succeeded },

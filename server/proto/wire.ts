@@ -241,18 +241,18 @@ export class WireReader {
   }
 
   #advance(length: number): void {
-    if (length > this.#end - this.#position) throw new WireError("a field is cut short");
+    if (length > this.#end - this.#position) throw new WireError("truncated field");
     this.#position += length;
   }
 
   #length(): number {
     const length = this.varint();
-    if (length > this.#end - this.#position) throw new WireError("a field is cut short");
+    if (length > this.#end - this.#position) throw new WireError("truncated field");
     return length;
   }
 
   #next(): number {
-    if (this.#position >= this.#end) throw new WireError("a varint is cut short");
+    if (this.#position >= this.#end) throw new WireError("truncated varint");
     return this.#buffer[this.#position++] ?? 0;
   }
 }

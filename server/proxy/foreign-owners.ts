@@ -46,7 +46,11 @@ async function deleted({ interval, leasingKeys, revision }: ForeignKeys, openWat
     if (waited.size === 0 || compactRevision > 0n) outcome.resolve();
     else if (canceled) outcome.reject(refusedWait(cancelReason));
   });
-  origin.onCancelled(() => outcome.reject(new RpcError(Code.CANCELED, "the call ended while an owner was waited for")));
+  origin.onCancelled(() =>
+    outcome.reject(
+      new RpcError(Code.CANCELED, "the call was canceled while waiting for another proxy to release a key"),
+    ),
+  );
   try {
     await outcome.promise;
   } finally {
@@ -55,5 +59,5 @@ async function deleted({ interval, leasingKeys, revision }: ForeignKeys, openWat
 }
 
 function refusedWait(reason: string): RpcError {
-  return new RpcError(Code.FAILED_PRECONDITION, `the keys that say who owns what may not be watched: ${reason}`);
+  return new RpcError(Code.FAILED_PRECONDITION, `cannot watch the leasing keys: ${reason}`);
 }

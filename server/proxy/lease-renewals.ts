@@ -69,7 +69,7 @@ export class LeaseRenewals {
   }
 
   async #read(stream: Stream): Promise<void> {
-    let failure: unknown = new RpcError(Code.UNAVAILABLE, "the cluster has ended the stream of lease renewals");
+    let failure: unknown = new RpcError(Code.UNAVAILABLE, "the cluster closed the lease keepalive stream");
     try {
       for await (const response of stream) {
         this.#waiting.get(response.ID)?.resolve(response);

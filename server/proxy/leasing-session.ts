@@ -76,11 +76,11 @@ export class LeasingSession {
       try {
         const reason = await this.#once();
         told = "";
-        if (!signal.aborted) logger.warn("the leasing session has ended; another one begins", { reason });
+        if (!signal.aborted) logger.warn("the leasing session ended; starting a new one", { reason });
       } catch (error) {
         // Where users have to log in this may go on for ever: it is told once.
         const reason = messageOf(error);
-        if (reason !== told) logger.warn("failed to begin a leasing session, retrying", { error: reason });
+        if (reason !== told) logger.warn("failed to start a leasing session; retrying", { error: reason });
         told = reason;
       }
       await timing.sleep(RETRY_PAUSE_MS, signal);
@@ -98,7 +98,7 @@ export class LeasingSession {
     const signal = AbortSignal.any([over.signal, this.#close.signal]);
     const watch = this.#watch(revision + 1n);
     this.#session = session;
-    logger.info("leasing session began", { lease: leaseId.toString(16), "lease-ttl": ttlSeconds });
+    logger.info("started a leasing session", { lease: leaseId.toString(16), "lease-ttl": ttlSeconds });
     try {
       return await Promise.race([watch.ended, this.#keepAlive(session, signal)]);
     } catch (error) {
@@ -118,13 +118,13 @@ export class LeasingSession {
     const { timing } = this.#parts;
     for (;;) {
       await timing.sleep(renewalPeriodMs(TTL_SECONDS), signal);
-      if (signal.aborted) return "the proxy ends";
+      if (signal.aborted) return "the proxy is shutting down";
       const late = timing.sleep(session.aliveUntilMs - timing.nowMs(), signal).then(() => undefined);
       const renewed = await Promise.race([this.#renewed(session.leaseId, signal), late]);
       // Who was asked to give something up after that has not heard it.
       const isLate = timing.nowMs() >= session.aliveUntilMs;
-      if (!renewed || isLate) return "the cluster has not renewed the lease in time";
-      if (renewed.ttlSeconds <= 0) return "the cluster has ended the lease";
+      if (!renewed || isLate) return "the cluster did not renew the lease in time";
+      if (renewed.ttlSeconds <= 0) return "the lease expired or was revoked";
       session.aliveUntilMs = aliveUntil(renewed.askedMs, renewed.ttlSeconds);
     }
   }
@@ -153,7 +153,7 @@ export class LeasingSession {
     const ended = Promise.withResolvers<string>();
     const watch = watchFrom(openWatch, keys, { from, token: undefined }, ({ events, canceled, cancelReason }) => {
       onEvents(events);
-      if (canceled) ended.resolve(`the watch of the leasing keys has ended: ${cancelReason}`);
+      if (canceled) ended.resolve(`the watch on the leasing keys was canceled: ${cancelReason}`);
     });
     return { ended: ended.promise, close: () => watch.close() };
   }

@@ -63,8 +63,8 @@ export class LeasingWrites {
     } finally {
       hold.finish();
     }
-    if (call.isOver) throw new RpcError(Code.CANCELED, "the call ended while keys were asked for");
-    throw new RpcError(Code.UNAVAILABLE, "others take the keys again as soon as they have given them up: try again");
+    if (call.isOver) throw new RpcError(Code.CANCELED, "the call was canceled while acquiring the keys");
+    throw new RpcError(Code.UNAVAILABLE, "other proxies keep reacquiring the keys: retry the request");
   }
 
   #claimOf(changed: readonly ChangedKeys[]): Claim {

@@ -29,7 +29,7 @@ export function memberMetrics(endpoint: string, tls: UpstreamTls | undefined): P
         resolve({ contentType: "text/plain; version=0.0.4", text: Buffer.concat(chunks).toString("utf8") });
       });
     });
-    request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`${url.href} does not answer`)));
+    request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`${url.href} does not respond`)));
     request.on("error", reject);
   });
 }

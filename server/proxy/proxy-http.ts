@@ -25,7 +25,7 @@ export interface ProxyHttpSources {
 export function proxyHttp(sources: ProxyHttpSources) {
   return (request: IncomingMessage, response: ServerResponse): Promise<void> =>
     answer(sources, request, response).catch((error: unknown) => {
-      sources.logger.warn("failed to answer over HTTP", { url: request.url, error: String(error) });
+      sources.logger.warn("failed to serve an HTTP request", { url: request.url, error: String(error) });
       send(response, 500, TEXT, "Internal server error\n");
     });
 }

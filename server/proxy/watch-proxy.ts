@@ -184,7 +184,7 @@ class ProxyWatchStream {
     this.#queue.push({ response, bytes });
     this.#queuedBytes += bytes;
     if (isFull) {
-      this.#parts.logger.error("a watch stream is ended: its client does not read its responses", {
+      this.#parts.logger.error("closed a watch stream because its client does not read its responses", {
         queued: this.#queue.length,
       });
       this.#settle.reject(new RpcError(Code.UNAVAILABLE, "grpc proxy: the client does not read its watch responses"));

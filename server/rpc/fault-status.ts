@@ -90,7 +90,8 @@ export const faultStatus = {
   // Ours: etcd ends where this happens.
   "not-applied": [
     Code.INTERNAL,
-    "kvorum: the request cannot be applied because of a bug and has changed nothing; the members' logs say more",
+    "kvorum: the request cannot be applied because of a bug and has changed " +
+      "nothing; see the members' logs for details",
   ],
 } as const satisfies Record<Fault, readonly [Code, string]>;
 

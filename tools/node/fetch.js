@@ -27,9 +27,9 @@ try {
 /** @returns {string} the path of the pinned Node, in one of the folders that tools/launcher.ts searches */
 function fetchNode() {
   const name = Object.keys(versions).find((each) => each.endsWith(`-${process.platform}-${process.arch}`));
-  if (name === undefined) throw new Error(`npm has no package of it for ${process.platform} on ${process.arch}`);
+  if (name === undefined) throw new Error(`npm has no Node.js package for ${process.platform} on ${process.arch}`);
   if (process.platform === "linux" && process.report.getReport().header.glibcVersionRuntime === undefined)
-    throw new Error("its npm package needs glibc, which this system does not use");
+    throw new Error("the Node.js package on npm needs glibc, which this system does not use");
   const parent = isWritable(here) ? here : join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kvorum");
   const folder = join(parent, `node-${version}`);
   const node = join(folder, "bin/node");
@@ -64,7 +64,10 @@ function download(name, work) {
   try {
     execFileSync(node, ["--version"], options);
   } catch (error) {
-    throw new Error(`it does not start. On Debian or Ubuntu, install libatomic1.\n${error.message}`, { cause: error });
+    throw new Error(
+      `the downloaded binary does not start. On Debian or Ubuntu, install libatomic1.\n${error.message}`,
+      { cause: error },
+    );
   }
   return node;
 }

@@ -7,7 +7,7 @@ import type { Metrics } from "../../ports/metrics.ts";
 export function registerBugMetrics(guard: { readonly bugs: number }, metrics: Metrics): void {
   metrics.counterOf(
     "kvorum_bugs_total",
-    "The total number of requests, streams and connections that a bug has ended.",
+    "The total number of requests, streams and connections that were aborted because of a bug.",
     () => guard.bugs,
   );
 }

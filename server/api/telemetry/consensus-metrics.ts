@@ -10,13 +10,13 @@ import { registerRows, seriesOf, type MetricRow } from "./metric-rows.ts";
 export function registerConsensusMetrics(node: Node, metrics: Metrics): void {
   const { apply } = node.tallies;
   registerRows(metrics, { counters: counters(node), gauges: gauges(node) });
-  metrics.histogramOf("etcd_server_apply_duration_seconds", "How long applying a request of the log took.", () =>
+  metrics.histogramOf("etcd_server_apply_duration_seconds", "Time to apply a request from the Raft log.", () =>
     apply.operations.flatMap(({ operation, succeeded, failed }) => [
       ...seriesOf({ op: operation, success: "true", version: "v3" }, succeeded),
       ...seriesOf({ op: operation, success: "false", version: "v3" }, failed),
     ]),
   );
-  metrics.histogramOf("etcd_server_range_duration_seconds", "How long a range took.", () => [
+  metrics.histogramOf("etcd_server_range_duration_seconds", "Time to execute a range request.", () => [
     ...seriesOf({ success: "true" }, apply.rangeSucceeded),
     ...seriesOf({ success: "false" }, apply.rangeFailed),
   ]);
@@ -32,24 +32,20 @@ function counters({ leadership, tallies: { consensus, apply, log } }: Node): rea
     ],
     [
       "etcd_server_slow_read_indexes_total",
-      "The total number of read indexes that were not answered in time.",
+      "The total number of ReadIndex requests that got no response in time.",
       () => consensus.slowReads,
     ],
     [
       "etcd_server_read_indexes_failed_total",
-      "The total number of read indexes that were lost with their leader.",
+      "The total number of ReadIndex requests that were lost with the leader.",
       () => consensus.failedReads,
     ],
     [
       "etcd_server_heartbeat_send_failures_total",
-      "The total number of heartbeats of this leader that left late (an overloaded event loop or disk).",
+      "The total number of heartbeats that this leader sent late, usually because its event loop or disk is overloaded.",
       () => log.lateHeartbeats,
     ],
-    [
-      "etcd_server_slow_apply_total",
-      "The total number of requests whose applying or reading took long.",
-      () => apply.slow,
-    ],
+    ["etcd_server_slow_apply_total", "The total number of requests that were slow to apply or read.", () => apply.slow],
     [
       "etcd_server_learner_promote_successes",
       "The total number of successful learner promotions while this member is leader.",

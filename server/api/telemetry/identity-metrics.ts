@@ -25,7 +25,8 @@ export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime,
       ],
       [
         "etcd_server_go_version",
-        "What the server is running on, which is not Go. 1 for 'server_go_version' label with it.",
+        "The server's runtime, which is Node.js instead of Go. Always 1, with " +
+          "the version in the 'server_go_version' label.",
         one({ server_go_version: runtime }),
       ],
       [
@@ -44,7 +45,7 @@ export function registerIdentityMetrics(node: Node, metrics: Metrics, { runtime,
         () => features.map(({ name, stage, isEnabled }) => ({ labels: { name, stage }, value: Number(isEnabled) })),
       ],
       ["etcd_network_known_peers", "The current number of known peers.", () => knownPeers(node)],
-      ["kvorum_build_info", "Which release of Kvorum is running.", one({ version: KVORUM_VERSION })],
+      ["kvorum_build_info", "The running release of Kvorum.", one({ version: KVORUM_VERSION })],
     ],
   });
 }

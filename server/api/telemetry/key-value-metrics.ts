@@ -40,21 +40,21 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
       ],
     ],
     histograms: [
-      ["etcd_mvcc_hash_duration_seconds", "How long hashing the whole store took.", hash.wholeSeconds],
-      ["etcd_mvcc_hash_rev_duration_seconds", "How long hashing up to a revision took.", hash.revisionSeconds],
+      ["etcd_mvcc_hash_duration_seconds", "Time to hash the whole store.", hash.wholeSeconds],
+      ["etcd_mvcc_hash_rev_duration_seconds", "Time to hash the key history up to a revision.", hash.revisionSeconds],
       [
         "etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds",
-        "How long one slice of the index's compaction took.",
+        "Duration of one time slice of an index compaction.",
         compaction.indexPauseMs,
       ],
       [
         "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
-        "How long deleting the rows of one slice of a compaction took.",
+        "Time to delete one batch of revisions during a compaction.",
         compaction.rowsPauseMs,
       ],
       [
         "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-        "How long a whole compaction took, with all that came between its slices.",
+        "Total duration of a compaction, including the pauses between its batches.",
         compaction.totalMs,
       ],
     ],
@@ -83,7 +83,7 @@ function sizes(node: Node): readonly MetricRow[] {
     ],
     [
       "etcd_mvcc_db_open_read_transactions",
-      "The number of reads that hold back the deletion of what they still need.",
+      "The number of open reads, which delay the deletion of the revisions that they need.",
       () => node.openReads,
     ],
     ["etcd_debugging_mvcc_keys_total", "Total number of keys.", () => node.machine.mvcc.keyCount],

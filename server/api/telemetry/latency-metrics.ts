@@ -6,7 +6,7 @@ const SEND_LOOP = "etcd_debugging_server_watch_send_loop";
 
 /** Registers the latency histograms that etcd 3.7 added, for requests and for sending watch responses. */
 export function registerLatencyMetrics({ tallies: { requests, watchSending } }: Node, metrics: Metrics): void {
-  metrics.histogramOf("etcd_server_request_duration_seconds", "How long a request took, by type.", () =>
+  metrics.histogramOf("etcd_server_request_duration_seconds", "Duration of requests, by type.", () =>
     requests.all.flatMap(({ operation: type, succeeded, failed }) => [
       ...seriesOf({ success: "true", type }, succeeded),
       ...seriesOf({ success: "false", type }, failed),
@@ -15,10 +15,14 @@ export function registerLatencyMetrics({ tallies: { requests, watchSending } }: 
   const { eventsSeconds, perEventSeconds, controlSeconds, progressSeconds } = watchSending;
   registerRows(metrics, {
     histograms: [
-      [`${SEND_LOOP}_watch_stream_duration_seconds`, "How long sending a batch of events took.", eventsSeconds],
-      [`${SEND_LOOP}_watch_stream_duration_per_event_seconds`, "How long sending took per event.", perEventSeconds],
-      [`${SEND_LOOP}_control_stream_duration_seconds`, "How long a response without events took.", controlSeconds],
-      [`${SEND_LOOP}_progress_duration_seconds`, "How long a round of progress notices took.", progressSeconds],
+      [`${SEND_LOOP}_watch_stream_duration_seconds`, "Time to send a batch of watch events.", eventsSeconds],
+      [
+        `${SEND_LOOP}_watch_stream_duration_per_event_seconds`,
+        "Time to send a batch of watch events, divided by the number of events.",
+        perEventSeconds,
+      ],
+      [`${SEND_LOOP}_control_stream_duration_seconds`, "Time to send a watch response without events.", controlSeconds],
+      [`${SEND_LOOP}_progress_duration_seconds`, "Time to send one round of progress notifications.", progressSeconds],
     ],
   });
 }

@@ -2,7 +2,7 @@ import type { Compatibility } from "../../base/compatibility.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-const NO_STORE = "There is no store of the 2.x API here: always 0.";
+const NO_STORE = "Always 0, because Kvorum has no v2 store.";
 
 /**
  * Registers the metrics of etcd's v2 store, in which etcd still keeps its members. Kvorum has no such store, so they

@@ -1,7 +1,7 @@
 import type { Metrics } from "../../ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
-const NO_PROXY = "Of `etcd grpc-proxy`; a member is none: always 0.";
+const NO_PROXY = "Always 0 on a member. Only `etcd grpc-proxy` sets this metric.";
 
 /**
  * Registers the gRPC proxy's metrics, which are always 0 on a member. Every etcd member exposes them, because etcd's

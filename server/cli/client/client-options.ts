@@ -52,7 +52,7 @@ function readPem<T>(flag: string, path: string, parse: (pem: string) => T): { pe
     return { pem, parsed: parse(pem.toString()) };
   } catch {
     throw badFlag(
-      `--${flag}: ${path} holds no ${flag === "key" ? "unencrypted private key" : "certificate"} in PEM format`,
+      `--${flag}: ${path} contains no ${flag === "key" ? "unencrypted private key" : "certificate"} in PEM format`,
     );
   }
 }

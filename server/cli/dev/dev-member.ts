@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { variableOf } from "../../config/environment.ts";
 import { pause } from "../../timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
@@ -37,8 +38,7 @@ export class DevMember {
     };
     const env = { ...process.env };
     // These variables describe another member. A config file or WAL folder would put this one on that member's data.
-    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"])
-      delete env[`ETCD_${flag.toUpperCase().replaceAll("-", "_")}`];
+    for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[variableOf(flag)];
     this.address = address;
     this.log = join(folder, `${address.name}.log`);
     const log = openSync(this.log, "a");

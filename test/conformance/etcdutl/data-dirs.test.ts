@@ -54,14 +54,14 @@ test("defrag shrinks a stopped member as etcd's does, and no hash changes by it"
 test("defrag and migrate refuse the data dir of a running member with one line, and leave it alone", async () => {
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
-  const inUse = `data dir ${dataDir} is in use by a running member`;
+  const inUse = `data directory ${dataDir} is in use by a running member`;
   expect(ours("--timeout", "1ms", "defrag", "--data-dir", dataDir)).toMatchObject({
     status: 1,
-    error: `Error: Failed to defragment etcd data[${dataDir}] (${inUse}: to defragment it without a stop use "etcdctl defrag")`,
+    error: `Error: Failed to defragment etcd data[${dataDir}] (${inUse}: stop the member, or defragment it online with "etcdctl defrag")`,
   });
   expect(ours("migrate", "--data-dir", dataDir, "--target-version", "3.5", "--timeout=1ms")).toMatchObject({
     status: 1,
-    error: `Error: ${inUse}: stop it first`,
+    error: `Error: ${inUse}: stop the member first`,
   });
   expect(member.etcdctl("put", "still", "there").trim()).toBe("OK");
 });
@@ -87,8 +87,8 @@ test("a data dir of etcd's is refused by name", async () => {
   const { status, error } = ours("migrate", "--data-dir", dataDir, "--target-version", "3.5");
   expect(status).toBe(1);
   expect(error).toBe(
-    `Error: data dir ${dataDir} was written by etcd, not by Kvorum: use the etcdutl that came with that etcd, ` +
-      `or give "snapshot restore" the file ${dataDir}/member/snap/db and --skip-hash-check`,
+    `Error: data directory ${dataDir} was written by etcd, not by Kvorum: use the etcdutl of that etcd release, ` +
+      `or run "snapshot restore" with --skip-hash-check on the file ${dataDir}/member/snap/db`,
   );
 });
 

@@ -77,7 +77,7 @@ test("of a stopped member's data dir it is the hash that the member gives at tha
   const running = ours("hashkv", dataDir, "--timeout=1ms");
   expect(running).toMatchObject({ status: 1 });
   expect(running.error).toBe(
-    `Error: data dir ${dataDir} is in use by a running member: stop it first, or ask it with "etcdctl endpoint hashkv"`,
+    `Error: data directory ${dataDir} is in use by a running member: stop the member, or query it with "etcdctl endpoint hashkv"`,
   );
   await server.stop();
   const stopped = JSON.parse(ours("hashkv", dataDir, "-w", "json").stdout) as { hash: number; hashRevision: number };

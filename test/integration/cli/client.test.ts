@@ -109,7 +109,7 @@ test("the TLS and user flags are etcdctl's", async () => {
 test.each([
   [["get", "k", "--endpoints=localhost"], "is not HOST:PORT"],
   [["get", "k", "--cacert=/nowhere"], "--cacert: ENOENT"],
-  [["get", "k", "--cacert=package.json"], "holds no certificate"],
+  [["get", "k", "--cacert=package.json"], "contains no certificate"],
   [["get", "k", "--cert=c"], "needs both --cert and --key"],
   [["get", "k", "--user=root"], "needs a password"],
   [["get", "from", "to"], "requires exactly one argument"],

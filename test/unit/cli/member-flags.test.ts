@@ -101,7 +101,7 @@ describe("a member's configuration", () => {
     ["version", "true"],
   ])("does not let the user set --%s", (name, value) => {
     expect(() => memberConfig(PLACE, [`--${name}=${value}`])).toThrow(
-      `--${name} is not for the user of an operated cluster to set`,
+      `--${name} cannot be set on a member that the operator manages`,
     );
   });
 

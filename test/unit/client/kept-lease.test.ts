@@ -91,7 +91,7 @@ test("it is lost when no answer has come for as long as it lives after the last 
   expect(lease.lost.aborted).toBe(false);
   await timing.advance(200);
   expect(lease.lost.aborted).toBe(true);
-  expect(String(lease.lost.reason)).toContain("no server has answered in time");
+  expect(String(lease.lost.reason)).toContain("no server responded to a renewal in time");
 });
 
 test("it is lost at once when the server says that it has ended", async () => {

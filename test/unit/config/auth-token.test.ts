@@ -19,12 +19,12 @@ describe("--auth-token", () => {
   });
 
   test.each([
-    ["other", 'there are no tokens of kind "other": use "simple" or "jwt"'],
+    ["other", 'unknown token type "other": use "simple" or "jwt"'],
     ["jwt,priv-key=/k", "jwt needs a sign-method, such as sign-method=RS256"],
-    ["jwt,sign-method", '"sign-method" is not name=value'],
-    ["jwt,sign-method=a=b", '"sign-method=a=b" is not name=value'],
-    ["jwt,sign-method=a,sign-method=b", "sign-method is given twice"],
-    ["jwt,sign-method=RS256,ttl=5", 'ttl is "5": it has to be a duration such as 5m'],
+    ["jwt,sign-method", '"sign-method" must have the form name=value'],
+    ["jwt,sign-method=a=b", '"sign-method=a=b" must have the form name=value'],
+    ["jwt,sign-method=a,sign-method=b", "sign-method is set twice"],
+    ["jwt,sign-method=RS256,ttl=5", 'ttl must be a duration such as 5m, not "5"'],
   ])("%j is refused", (text, why) => {
     const message = `--auth-token: auth: invalid auth options: ${why}`;
     expect(refused(`--auth-token=${text}`)).toEqual({ exitCode: 1, message });

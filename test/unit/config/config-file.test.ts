@@ -116,7 +116,7 @@ discovery-config:
     expect(run("--config-file /etcd.yml", surroundings).discovery).toMatchObject({ tls: undefined });
     expect(warningsOf("--config-file /etcd.yml", surroundings)).toContain(
       "discovery-config.client.secure.server-name is accepted and has no effect | /etcd.yml | " +
-        "The service's certificate has to be for the endpoint's host, as in etcd.",
+        "As in etcd, the discovery service's certificate must be valid for the endpoint's host.",
     );
   });
 
@@ -151,27 +151,27 @@ discovery-config:
 
   test.each([
     ["heartbeat-interval: x", "invalid value for heartbeat-interval in /etcd.yml: parse error"],
-    ["name: {a: b}", "invalid value for name in /etcd.yml: not a value of this kind"],
+    ["name: {a: b}", "invalid value for name in /etcd.yml: the value has the wrong type"],
     ["data-dir: a\nData-Dir: b", "data-dir and Data-Dir are the same key"],
     ["name: a\n---\ndata-dir: d", 'settings after a second "---"'],
     ["data-dir: caf\uFFFD", "save the file as UTF-8"],
     ["d\0a\0", "save it as UTF-8"],
-    ["- a", "cannot read the configuration file /etcd.yml: it is not a mapping of keys to values"],
+    ["- a", "cannot read the configuration file /etcd.yml: the file must contain a mapping of keys to values"],
     ["peer-transport-security: 3", "invalid peer-transport-security"],
     [
       "client-transport-security: {allowed-cn: [a]}",
-      "client-transport-security.allowed-cn in /etcd.yml is no setting: remove it or correct its name",
+      "unknown setting client-transport-security.allowed-cn in /etcd.yml: remove it or correct its name",
     ],
     [
       "discovery-config: {endpoints: [a]}",
-      "discovery-config.endpoints in /etcd.yml is no setting: remove it or correct its name",
+      "unknown setting discovery-config.endpoints in /etcd.yml: remove it or correct its name",
     ],
     ["discovery-config: 3", "invalid discovery-config"],
     ["discovery-config: {client: {secure: [a]}}", "invalid discovery-config.client.secure"],
     ["discovery-config: {token: a}", "both --discovery-token and --discovery-endpoints must be set"],
     [
       "discovery-config: {secure: {cert: a}}",
-      "discovery-config.secure in /etcd.yml is no setting: remove it or correct its name",
+      "unknown setting discovery-config.secure in /etcd.yml: remove it or correct its name",
     ],
     ["name: [", /^cannot read the configuration file \/etcd.yml: /],
   ])("is refused where it says %s", (text, message) => {
@@ -216,7 +216,7 @@ discovery-config:
     ["data-dir: 007", "7", "007"],
   ])("with %j does not abandon the data that an older release kept in %s", (text, former, current) => {
     const files = { "/etcd.yml": text, [`${former}/member/format`]: "1" };
-    expect(refused("--config-file /etcd.yml", { files }).message).toContain(`write data-dir: "${former}"`);
+    expect(refused("--config-file /etcd.yml", { files }).message).toContain(`set data-dir: "${former}"`);
     const moved = { ...files, [`${current}/member/format`]: "1" };
     expect(run("--config-file /etcd.yml", { files: moved }).dataDir).toBe(current);
   });

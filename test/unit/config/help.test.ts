@@ -22,7 +22,7 @@ describe("the help", () => {
   });
 
   test("says where a flag does nothing", () => {
-    expect(helpText()).toMatch(/--max-wals '5'\n.*Accepted without effect/);
+    expect(helpText()).toMatch(/--max-wals '5'\n.*Accepted, but has no effect/);
   });
 });
 

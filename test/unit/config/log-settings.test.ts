@@ -43,7 +43,7 @@ const ONE_FILE = "--log-outputs requires a single file path when --log-rotate-co
 test.each([
   ["--log-format xml", "unknown log format: xml, supported values json, console"],
   ["--log-outputs default,/a", 'multi logoutput for "default" is not supported yet'],
-  ["--log-outputs systemd/journal", /systemd\/journal is not built: use "stderr"/],
+  ["--log-outputs systemd/journal", /systemd\/journal is not supported: use "stderr"/],
   ["--enable-log-rotation", ONE_FILE],
   ["--log-outputs /a,/b --enable-log-rotation", ONE_FILE],
   [`${ROTATED} --log-rotation-config-json {`, /^improperly formatted log rotation config: /],

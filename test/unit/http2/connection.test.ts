@@ -145,7 +145,7 @@ describe("what breaks the protocol ends the connection or the stream, as the cas
 
   test("a client that does not begin with the preface and its settings", () => {
     const stranger = new ConnectionWithoutSocket().receive(text("GET / HTTP/1.1\r\n\r\n"));
-    expect(stranger.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR not the preface of HTTP/2");
+    expect(stranger.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR invalid HTTP/2 connection preface");
     const hasty = new ConnectionWithoutSocket().receive(PREFACE, request(1));
     expect(hasty.sent().at(-1)).toBe("GOAWAY 0 0 PROTOCOL_ERROR the first frame is not SETTINGS");
   });
@@ -312,7 +312,7 @@ test("a client that cancels every call lives, however many there are; one that o
   expect([busy.connection.isOver, busy.connection.streams.size]).toEqual([false, 0]);
   const idle = greeted();
   for (let i = 0; i < 11_000; i++) idle.receive(frame(FRAME.settings, ACK, 0, NOTHING));
-  expect(idle.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM too many frames that ask for nothing"]);
+  expect(idle.sent()).toEqual(["GOAWAY 0 0 ENHANCE_YOUR_CALM too many frames without a request"]);
 });
 
 test("a list of headers that is far too long ends the connection before it is read to its end", () => {

@@ -67,10 +67,10 @@ test("a counter beyond 2^53 is refused", () => {
 });
 
 test("a byte string longer than what is left is refused, also within a nested message", () => {
-  expect(() => new WireReader(Uint8Array.of(3, 1, 2)).bytes()).toThrow("cut short");
+  expect(() => new WireReader(Uint8Array.of(3, 1, 2)).bytes()).toThrow("truncated");
   const reader = new WireReader(Uint8Array.of(2, 2, 1, 1, 1));
   reader.enter();
-  expect(() => reader.bytes()).toThrow("cut short");
+  expect(() => reader.bytes()).toThrow("truncated");
 });
 
 test("a counter that is no safe integer is a bug of the writer", () => {

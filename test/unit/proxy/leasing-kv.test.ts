@@ -348,7 +348,7 @@ test("when the lease has gone, what hung on it is forgotten, and another session
   await put(second.kv, "k", "2");
   expect(await valueOf(first.kv, "k")).toBe("2");
   for (let seconds = 0; seconds < 25; seconds++) await cluster.advance(1000);
-  expect(first.warnings.join()).toContain("the cluster has ended the lease");
+  expect(first.warnings.join()).toContain("the lease expired or was revoked");
   await read(first.kv, "k");
   const asked = first.calls.length;
   expect(await valueOf(first.kv, "k")).toBe("2");
@@ -412,5 +412,5 @@ test("a writer that leaves does not wait any more", async () => {
   const write = first.kv.put(create(PutRequestSchema, { key: bytes("k") }), origin);
   await settled();
   for (const leave of listeners) leave();
-  await expect(write).rejects.toThrow("the call ended");
+  await expect(write).rejects.toThrow("the call was canceled");
 });

@@ -71,17 +71,15 @@ test("a renewal that comes after the lease may have ended is too late: others ma
   cluster.lateMs = 40_000;
   renewal.resolve(60);
   await settled();
-  expect(log).toContain(
-    "the leasing session has ended; another one begins: the cluster has not renewed the lease in time",
-  );
+  expect(log).toContain("the leasing session ended; starting a new one: the cluster did not renew the lease in time");
   cluster.lateMs = 0;
   await timing.advance(1000);
   expect(session.leaseId).toBe(2n);
 });
 
 test.each([
-  ["the lease has ended", async () => 0, "the cluster has ended the lease"],
-  ["no answer comes", () => new Promise<number>(() => undefined), "the cluster has not renewed the lease in time"],
+  ["the lease has ended", async () => 0, "the lease expired or was revoked"],
+  ["no answer comes", () => new Promise<number>(() => undefined), "the cluster did not renew the lease in time"],
   ["it is refused", () => Promise.reject(new Error("no")), "no"],
 ])("when %s, all is over and another session begins", async (_what, renew, reason) => {
   const { cluster, timing, log, session } = world();
@@ -91,7 +89,7 @@ test.each([
     "watch closed",
     "end",
     "revoke 1",
-    `the leasing session has ended; another one begins: ${reason}`,
+    `the leasing session ended; starting a new one: ${reason}`,
   ]);
   cluster.renew = async () => 60;
   await timing.advance(1000);
