@@ -38,7 +38,7 @@ export async function writeAs<T extends ResponseMessage>(
   }
   const { fault, response } = await node.propose(command, caller, asker);
   if (fault !== undefined) throw new DomainError(fault);
-  if (!response) throw new Error("invariant violated: a client's request has an answer");
+  if (!response) throw new Error("invariant violated: a client's request has a response");
   const owed = new Owed(asker);
   const made = node.resolve(response, owed);
   return completed(node, (made instanceof Promise ? await made : made) as T, owed);

@@ -53,7 +53,7 @@ export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutR
   const previous = request.ignoreValue ? present(txn, request.key) : undefined;
   if (!previous) return request.value;
   const record = txn.record(previous) ?? (yield* recordsOf(records, [previous]))[0];
-  return recordValue(must(record, "a key that is there has a record"));
+  return recordValue(must(record, "an existing key has a record"));
 }
 
 /** Writes a key that `checkPut` has let pass. */

@@ -96,7 +96,7 @@ export class JsonThread {
 
   /** The job at hand is done, and the next one begins. */
   #end(): PromiseWithResolvers<JsonResult> {
-    const { answer } = must(this.#current, "somebody has asked for it");
+    const { answer } = must(this.#current, "a result belongs to a pending request");
     this.#current = undefined;
     this.#next();
     return answer;

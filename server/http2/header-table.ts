@@ -44,7 +44,7 @@ export class HeaderTable {
 
   /** Changes how many bytes the dynamic fields may take. */
   resize(maxSize: number): void {
-    assert(maxSize <= MAX_TABLE_BYTES, "nobody was offered a larger table");
+    assert(maxSize <= MAX_TABLE_BYTES, "the table does not exceed the advertised size");
     this.version++;
     this.#maxSize = maxSize;
     this.#shrinkTo(maxSize);

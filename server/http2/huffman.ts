@@ -59,7 +59,7 @@ export function decodedBytesMax(encoded: number): number {
 
 /** Decodes [from, to) of `bytes` into `target`, which has to have room. Returns the length, or -1 if it is no valid code. */
 export function decodeHuffman(bytes: Uint8Array, from: number, to: number, target: Uint8Array): number {
-  assert(target.length >= decodedBytesMax(to - from), "there is room for what a code stands for");
+  assert(target.length >= decodedBytesMax(to - from), "the decoded symbol fits in the buffer");
   let length = 0;
   let table = 0;
   let pending = 0;

@@ -44,7 +44,7 @@ export class ColumnPage {
   }
 
   take(): number {
-    assert(!this.isFull, "a full page is asked for no place");
+    assert(!this.isFull, "no slot is requested from a full page");
     const bit = 31 - Math.clz32(this.#free);
     this.#free = (this.#free & ~(1 << bit)) >>> 0;
     return bit * BLOCK_KEYS;

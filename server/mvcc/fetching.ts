@@ -95,10 +95,10 @@ function* batchOf(
   const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
   if (isComplete(records)) return records;
   const missing = revisions.filter((_, at) => records[at] === undefined);
-  const fetched = must(yield missing, "records that are asked for come");
+  const fetched = must(yield missing, "the requested records are returned");
   remember(cache, missing, fetched, allowance);
   let next = 0;
-  return records.map((record) => record ?? must(fetched[next++], "what is missing was fetched"));
+  return records.map((record) => record ?? must(fetched[next++], "the missing records were fetched"));
 }
 
 /** Versions from the index know the length of their records. */

@@ -126,7 +126,7 @@ export class KeyBlock {
 
   /** A key that is not here comes to its position; the block must not be full. */
   insert(position: number, key: ByteString, version: KeyVersion): void {
-    assert(!this.isFull, "a full block is split before a key comes to it");
+    assert(!this.isFull, "a full block is split before a key is added");
     const isFitting =
       key.startsWith(this.#prefix) && this.#used() + key.length - this.#prefix.length <= this.#bytes.length;
     if (!isFitting) this.#makeRoom(key);

@@ -90,7 +90,7 @@ export class RangeAnswer extends WireAnswer implements RangeResponse {
     if (this.header) writeHeaderField(writer, this.header);
     for (const record of this.#records) writer.bytesField(TAG.kvs, record);
     this.#writeCounters(writer);
-    assert(writer.position === writer.buffer.length, "an answer is as long as was computed");
+    assert(writer.position === writer.buffer.length, "a response has its computed length");
     return writer.buffer;
   }
 

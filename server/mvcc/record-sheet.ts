@@ -80,7 +80,7 @@ export class RecordSheet {
   }
 
   #open(): WireWriter {
-    assert(this.#writer !== undefined, "an answer that has left is not read again");
+    assert(this.#writer !== undefined, "a response is not read after it was sent");
     return this.#writer;
   }
 }

@@ -54,7 +54,7 @@ export abstract class WireAnswer {
   *#write(length: number): Slices<Uint8Array> {
     const writer = new WireWriter(borrowBuffer(length));
     yield* this.writeTo(writer);
-    assert(writer.position === length, "an answer is as long as was computed");
+    assert(writer.position === length, "a response has its computed length");
     return writer.buffer;
   }
 }

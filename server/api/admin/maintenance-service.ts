@@ -140,7 +140,10 @@ async function snapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotRe
   const startMs = node.clock.monotonicMs();
   // Before the snapshot is taken, as etcd reads it.
   const version = node.machine.storageVersion.row ?? "";
-  const taken = await node.takeSnapshot(must(call.consumer, "a client asks"), () => !call.isCancelled);
+  const taken = await node.takeSnapshot(
+    must(call.consumer, "the call has a response consumer"),
+    () => !call.isCancelled,
+  );
   try {
     const hash = createHash("sha256");
     let remaining = taken.sizeBytes;
