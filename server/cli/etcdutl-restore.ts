@@ -59,10 +59,7 @@ export function addRestoreCommand(snapshot: Command): void {
       "add this number to the revision, so that clients never see the revision decrease",
       "0",
     )
-    .option(
-      "--mark-compacted",
-      "mark the history up to the new revision as compacted; use it together with --bump-revision",
-    )
+    .option("--mark-compacted", "with --bump-revision, mark the history up to the new revision as compacted")
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility with etcd; has no effect", "10737418240")
     .addHelpText(
       "after",

@@ -99,7 +99,7 @@ test("a list from the store keeps its keys when its buffer has gone to the next 
     const texts = found.map(({ key, value }) => Buffer.concat([key, value]).toString());
     expect(texts).toEqual(Array.from({ length: 1200 }, (_, at) => `${prefix}${at + 1000}${prefix.repeat(at + 1000)}`));
   }
-  expect(() => first.takeWire()).toThrow("an answer that has left is not read again");
+  expect(() => first.takeWire()).toThrow("a response is not read after it was sent");
 });
 
 test("records that are shorter than the index says do not let out what the buffer held before", () => {
