@@ -100,7 +100,7 @@ export class Consensus implements Log {
     this.#stuckDisk = new StuckDisk({
       electionTicks: options.electionTicks,
       onStuck: () => {
-        if (this.#leaving.resign()) logger.warn("the disk has not written the log for an election timeout: hands over");
+        if (this.#leaving.resign()) logger.warn("WAL write stalled for an election timeout; transferring leadership");
       },
     });
     this.#shortener = new LogShortener({

@@ -67,8 +67,8 @@ export class ElectionHold {
     } else if (nowMs >= this.#remindMs) {
       this.#remindMs = nowMs + REMIND_MS;
       logger.warn(
-        "others have said that their cluster goes on without this member, which therefore elects nobody, and waits for them: " +
-          this.#past.advice,
+        "peers reported that the cluster continues without this member, so it does not vote until they are " +
+          `reachable again: ${this.#past.advice}`,
         { "remote-peer-ids": this.#past.claimants.map(hexId) },
       );
     }

@@ -15,30 +15,37 @@ export interface OtherDataOptions {
 }
 
 const SENTENCES: Readonly<Record<Exclude<DataDifference, "unlearned">, string>> = {
-  beginning: "a peer began with other data than this member: was another snapshot restored there?",
+  beginning:
+    "a peer started from different initial data than this member; check that the same snapshot was restored " +
+    "on every member",
   "their-disk":
-    "a peer has come back with another disk than this member knows, and is not heard, for it has forgotten what it acknowledged: if nobody " +
-    "needs what it has taken since, empty its data dir and start it with --initial-cluster-state=existing; if it was restored to take the " +
-    "place of this cluster, stop this member",
+    "ignoring a peer that returned with a different disk and has lost writes that it acknowledged. If the " +
+    "writes that it has accepted since are not needed, empty its data directory and start it with " +
+    "--initial-cluster-state=existing. If it was restored to replace this cluster, stop this member",
   "our-disk":
-    "a peer knows this member with another disk, and does not hear it: if that disk was lost, what it held may still be at the peer",
+    "a peer ignores this member because it knows it with a different disk; if that disk was lost, the peer " +
+    "may still hold its data",
   outlived:
-    "a peer knows this member with another disk, and its cluster works without this member: if this one serves too, decide whose data " +
-    "count, and stop the other side; if it does not, empty its data dir and start it with --initial-cluster-state=existing",
+    "a peer knows this member with a different disk, and its cluster is running without this member. If this " +
+    "member is serving too, decide which data to keep and stop the other side. Otherwise, empty this " +
+    "member's data directory and start it with --initial-cluster-state=existing",
   history:
-    "a peer has other writes than this member under the same index, and is not heard: did members go on from older copies of " +
-    "their data dirs? Keep a copy of both sides, and decide whose data count; the others join again with empty data dirs",
+    "ignoring a peer whose history has diverged: it has different writes at the same index. Members may have " +
+    "been started from older copies of their data directories. Back up both sides and decide which data to " +
+    "keep, then rejoin the other members with empty data directories",
   "their-twin":
-    "a second process calls as a member that answers at its own peer URLs, and is not heard: unless that member has just restarted, " +
-    "somebody runs a copy of its data dir",
+    "ignoring a second process that claims the ID of a running member; unless that member has just " +
+    "restarted, a copy of its data directory is in use and must be stopped",
   "our-twin":
-    "a peer hears another process at this member's peer URLs, and not this one: unless this member has just restarted, its data dir is " +
-    "a copy. Stop this process; a new member begins with an empty data dir",
+    "a peer ignores this process because another process responds at this member's peer URLs. Unless this " +
+    "member has just restarted, its data directory is a copy: stop this process, and start new members with " +
+    "an empty data directory",
 };
 
 const HOLDS_THE_DATA =
-  "most members have lost their disks, and this one holds what the cluster had: stop the others, start this one with --force-new-cluster, " +
-  "then add the others again with empty data dirs. What they have taken since is lost by that: take copies of all data dirs before";
+  "a majority of members have lost their disks, and this member still holds the cluster's data. Back up " +
+  "all data directories and stop the other members. Then start this member with --force-new-cluster and " +
+  "add the others again with empty data directories. This discards any writes that they have accepted since";
 
 /** How many differences are told: strangers can call themselves by any id. */
 const MAX_TOLD = 100;

@@ -167,7 +167,7 @@ async function receiveSnapshot(
 ): Promise<void> {
   const { client, raft } = options;
   const metadata = message.snapshot?.metadata;
-  if (!metadata) throw new Error("a snapshot message carries its metadata");
+  if (!metadata) throw new Error("the snapshot message has no metadata");
   const store = await client.receiveSnapshot(metadata, body);
   await whileLeaderless(options, message);
   const before = raft.basicStatus().commit;

@@ -109,8 +109,8 @@ export class RemovalClaims {
   #refute(): void {
     const ids = [...this.#claimants];
     this.#options.logger.warn(
-      "a peer takes this member for a removed one, and the majority does not. If it was started anew, or with --force-new-cluster, " +
-        "stop it, remove its data dir, and add it as a new member",
+      "a peer reports this member as removed, but the majority does not. If that peer was bootstrapped again " +
+        "or started with --force-new-cluster, stop it, remove its data directory, and add it as a new member",
       { "remote-peer-ids": ids.map(hexId) },
     );
     if (this.#isLed) for (const id of ids) this.#refuted.add(id);

@@ -84,7 +84,7 @@ export class RollbackGuard implements LogComparison {
     if (end.voters.length > 0 && end.appliedIndex > (this.#furthest?.appliedIndex ?? 0)) this.#furthest = end;
     const match = raft.status().progress.get(peer)?.match ?? 0;
     if (end.index >= match) return false;
-    logger.warn("a peer has come back without entries that it had acknowledged, and is sent them again", {
+    logger.warn("a peer has lost entries that it had acknowledged; sending them again", {
       "remote-peer-id": hexId(peer),
       "acknowledged-index": match,
       "last-index": end.index,
@@ -104,8 +104,9 @@ export class RollbackGuard implements LogComparison {
     if (!this.#isOn) {
       if (this.#hasCaughtUp()) return;
       logger.warn(
-        "this member's data dir is an older copy, or was emptied: it lacks writes that it has acknowledged. Until it has caught up it votes only if all " +
-          "voters run. If some are lost for good, start the member with the newest data with --force-new-cluster",
+        "this member lacks writes that it acknowledged: its data directory is an older copy or was emptied. " +
+          "Until it has caught up, it votes only if all voters are running. If some are permanently lost, start " +
+          "the member that has the newest data with --force-new-cluster",
         { "remote-peer-id": hexId(by), "remembered-index": applied, "last-index": log.lastIndex() },
       );
     }
@@ -132,7 +133,7 @@ export class RollbackGuard implements LogComparison {
     // After --force-new-cluster the former members have no say.
     if (!this.#hasCaughtUp() && ![...this.#witnesses].every((id) => members.isRemoved(id))) return;
     this.#witnesses.clear();
-    logger.info("this member votes as any other again");
+    logger.info("this member votes normally again");
   }
 
   get #applied(): Index {
@@ -183,8 +184,9 @@ export class RollbackGuard implements LogComparison {
 
 function ledAlone(witness: NodeId): string {
   return (
-    `this member leads alone on an older copy of its data dir: member ${hexId(witness)} has joined its cluster since. Keep the data dir ` +
-    "if anybody needs what was written here, then empty it and start with --initial-cluster-state=existing. If the copy is to " +
-    "take the cluster's place, stop the other members first"
+    `this member is the sole voter in an older copy of its data directory, but member ${hexId(witness)} ` +
+    "has since joined its cluster. Back up the data directory if you need the writes made here, then empty " +
+    "it and start with --initial-cluster-state=existing. To replace the cluster with this copy, stop the " +
+    "other members first"
   );
 }

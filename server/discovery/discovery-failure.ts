@@ -1,7 +1,7 @@
 import { BootstrapError } from "../volume/bootstrap.ts";
 
 /** What to do about most of them. */
-const NEW_TOKEN = "do not reuse a discovery token; write the size of the cluster under a new one";
+const NEW_TOKEN = "do not reuse a discovery token; register the cluster size under a new token";
 
 /** A discovery service cannot help this member, however often it is asked: in etcd's words, with what to do. */
 export function discoveryFailure(reason: string, advice = NEW_TOKEN): BootstrapError {

@@ -52,8 +52,8 @@ export async function dnsMembers(question: DnsQuestion): Promise<string> {
   for (const node of found) logger.info("got bootstrap from DNS for etcd-server", { node });
   if (found.some((member) => member.startsWith(`${selfName}=`))) return found.join(",");
   throw new Error(
-    `cannot find local etcd member ${JSON.stringify(selfName)} in SRV records: ` +
-      "one of them has to lead to a URL of --initial-advertise-peer-urls",
+    `cannot find local etcd member ${JSON.stringify(selfName)} in SRV records: one record must resolve to ` +
+      "a URL in --initial-advertise-peer-urls",
   );
 }
 
@@ -87,7 +87,7 @@ async function membersOf(question: DnsQuestion, scheme: "http" | "https", servic
   } catch (error) {
     flaw = (error as Error).message;
   }
-  return { members, flaw: members.length > 0 ? undefined : (flaw ?? "there are none") };
+  return { members, flaw: members.length > 0 ? undefined : (flaw ?? "no records found") };
 }
 
 async function ownPlaces({ advertised, resolver }: DnsQuestion): Promise<ReadonlyMap<string, ServerUrl>> {

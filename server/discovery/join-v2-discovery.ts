@@ -74,14 +74,11 @@ async function ask(member: JoiningMember): Promise<Standing> {
 async function sizeIn(keys: V2Keys, path: string): Promise<number> {
   const { node } = await keys.get(path).catch((error: unknown) => {
     if (error instanceof V2KeysError) {
-      const advice = `write the number of members to ${path}, under a token of their own`;
+      const advice = `write the cluster size to ${path}, using a new token for each cluster`;
       throw discoveryFailure(`discovery: size key not found: ${error.message}`, advice);
     }
     if (error instanceof NoV2KeysError) {
-      throw discoveryFailure(
-        "discovery: bad discovery endpoint",
-        "what --discovery leads to is no v2 API of etcd's keys",
-      );
+      throw discoveryFailure("discovery: bad discovery endpoint", "--discovery must point to an etcd v2 keys API");
     }
     return fail(error);
   });
@@ -96,7 +93,8 @@ async function register(member: JoiningMember): Promise<void> {
   const path = posix.join("/", folder, selfName(member));
   const { node } = await keys.create(path, peers).catch((error: unknown) => {
     if (error instanceof V2KeysError && error.code === V2_NODE_EXISTS) {
-      const advice = "check the data dir if this member was founded before, or use a new discovery token";
+      const advice =
+        "if this member was bootstrapped before, check its data directory; otherwise use a new discovery token";
       throw discoveryFailure("discovery: found duplicate id", advice);
     }
     return giveUp(error);
@@ -141,7 +139,7 @@ function initialClusterText(members: readonly V2Node[]): string {
   if (cluster.value.length === members.length) return text;
   throw discoveryFailure(
     "discovery: found duplicate name",
-    "give every member its own --name, and the cluster a new token",
+    "give every member a unique --name, and use a new discovery token",
   );
 }
 

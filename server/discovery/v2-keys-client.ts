@@ -121,7 +121,7 @@ async function replyOf(response: IncomingMessage): Promise<Reply> {
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
     if (length > ANSWER_BYTES_MAX) {
-      throw new NoV2KeysError(`the answer is larger than ${String(ANSWER_BYTES_MAX)} bytes`);
+      throw new NoV2KeysError(`the response is larger than ${String(ANSWER_BYTES_MAX)} bytes`);
     }
     chunks.push(chunk);
   }
@@ -167,7 +167,7 @@ function emptyAnswer(): never {
 function folderUrl(text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return url;
-  throw discoveryFailure(`invalid URL ${JSON.stringify(text)}`, "--discovery has to begin with http:// or https://");
+  throw discoveryFailure(`invalid URL ${JSON.stringify(text)}`, "--discovery must begin with http:// or https://");
 }
 
 /** Without a scheme it is http's, as in etcd. */

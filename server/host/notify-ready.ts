@@ -19,11 +19,8 @@ export async function notifyReady(logger: Logger): Promise<void> {
   });
   if (failure === null) logger.info("successfully notified init daemon");
   else {
-    logger.error(
-      "failed to notify systemd for readiness: the program systemd-notify has to be on the PATH and to succeed",
-      {
-        error: failure.message.trim(),
-      },
-    );
+    logger.error("failed to notify systemd for readiness; check that systemd-notify is on the PATH and succeeds", {
+      error: failure.message.trim(),
+    });
   }
 }

@@ -61,7 +61,7 @@ export class ProcessGuard implements ClientGuard {
 
   #report(error: unknown, work: ClientWork | undefined): void {
     this.#bugs++;
-    this.#logger.error("a bug has ended the work for a client", {
+    this.#logger.error("internal error while serving a client; please report this bug", {
       ...(work && { work: work.name }),
       error: messageOf(error),
       ...(error instanceof Error && { stack: error.stack, cause: messageOf(error.cause) }),

@@ -9,7 +9,7 @@ import type { Logger } from "../ports/logger.ts";
 export function clientAccounts(logger: Logger): SocketAccounts {
   const memory = new ClientMemory(memoryLimits(machineMemoryBytes()), nodeClock, ({ link, ledger }, reason) => {
     const fields = { "remote-host": link.host, reason, "held-bytes": ledger.heldBytes };
-    logger.warn("clients hold too much memory; closed a connection", fields);
+    logger.warn("client memory limit exceeded; closed a connection", fields);
   });
   return new SocketAccounts(memory);
 }

@@ -32,7 +32,7 @@ function exitWith(error: unknown, logger: Logger): void {
   else {
     const origin = error instanceof Error &&
       error.stack !== undefined && { stack: error.stack, cause: messageOf(error.cause) };
-    logger.error("the server ends: a bug, or a system that cannot be trusted", { error: text, ...origin });
+    logger.error("exiting after an unexpected error, caused by a bug or a system failure", { error: text, ...origin });
   }
   // Like etcd, a removed member exits with 0, so that a service manager does not restart it.
   process.exit(error instanceof RemovedError ? 0 : 1);

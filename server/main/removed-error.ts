@@ -7,8 +7,9 @@ export class RemovedError extends ExplainedError {
   /** Etcd's words, and what those need who have added it again. `advice`: on what others say, and this member's log does not. */
   constructor(advice: string | undefined) {
     super(
-      "the member has been permanently removed from the cluster, and its data dir with it: to come back it is added again " +
-        '("etcdctl member add") and started with an empty data dir and --initial-cluster-state=existing' +
+      "the member has been permanently removed from the cluster, and its data directory cannot be reused. To " +
+        'rejoin, add it again ("etcdctl member add") and start it with an empty data directory and ' +
+        "--initial-cluster-state=existing" +
         (advice === undefined ? "" : `; ${advice}`),
     );
   }

@@ -16,8 +16,9 @@ export function swappedDataAdvice(
   // A learner may be told to take the place of a voter.
   if (!self || !other || isAt(self) || other.isLearner) return undefined;
   return (
-    `this data dir is that of member ${hexId(selfId)} at ${self.peerUrls.join(",")}, but was started at ${advertised.join(",")}, where the ` +
-    `cluster has member ${hexId(other.id)}: if data dirs were swapped or copied, stop both members and put each back; if addresses have ` +
-    'changed, tell the cluster by "etcdctl member update"'
+    `this data directory belongs to member ${hexId(selfId)} at ${self.peerUrls.join(",")}, but was ` +
+    `started at ${advertised.join(",")}, the address of member ${hexId(other.id)}. If data directories ` +
+    "were swapped or copied, stop both members and move each directory back. If addresses have changed, run " +
+    '"etcdctl member update"'
   );
 }

@@ -186,7 +186,7 @@ export class NodeRuntime {
       tickMs: this.#config.tickMs,
       hearCluster: () => this.#requests.readGate.pass(),
       onStandstill: (stoodMs) => {
-        this.#world.logger.warn("this member has stood still", { took: `${stoodMs.toFixed(0)}ms` });
+        this.#world.logger.warn("process pause detected", { took: `${stoodMs.toFixed(0)}ms` });
         this.#leadership.afterStandstill(stoodMs);
         this.#requests.logins.afterStandstill(stoodMs);
       },

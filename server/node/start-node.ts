@@ -53,7 +53,7 @@ async function defragmentAtStart(
     await store.compact(ALL_BUCKETS);
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
-    logger.error("defragmenting has failed", { error: error.message });
+    logger.error("failed to defragment", { error: error.message });
     return;
   }
   machine.defragment();

@@ -31,24 +31,24 @@ export class DiskError extends ExplainedError {
 /** No block is left, or none for this user. */
 const FULL: ReadonlySet<string> = new Set(["ENOSPC", "EDQUOT"]);
 const MAKE_ROOM =
-  "the disk is full: make room on it and start this member again, it then goes on with everything that it has acknowledged. " +
-  'Where "df" still shows room, "df -i" shows no free inode: remove files';
+  "the disk is full: free up disk space and restart this member, which keeps every write that it " +
+  'acknowledged. If "df" shows free space, check "df -i" for exhausted inodes and remove files';
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ...[...FULL].map((code) => [code, MAKE_ROOM] as const),
   [
     "EMFILE",
-    'this process may not open more files: raise its limit ("ulimit -n", LimitNOFILE= of systemd) and start it again',
+    'this process has reached its open file limit: raise the limit ("ulimit -n", or LimitNOFILE= in systemd) and restart it',
   ],
 ]);
 
 /** What those need who have no other member. */
 export const ONLY_MEMBER_ADVICE =
-  "the only member of a cluster is restored from a snapshot, or from what its store holds " +
-  '("etcdutl snapshot restore DATA-DIR --data-dir NEW")';
+  "For a single-member cluster, restore from a snapshot or from the member's store (\"etcdutl snapshot " +
+  'restore DATA-DIR --data-dir NEW")';
 
 /** What to do with a log or a store that is not whole. */
 export const DAMAGE_ADVICE =
-  "put back a whole copy of the data dir, or remove the member and add it again with empty folders; " +
+  "restore an intact copy of the data directory, or remove the member and add it again with empty directories. " +
   ONLY_MEMBER_ADVICE;
 
 function codeOf(cause: unknown): string | undefined {

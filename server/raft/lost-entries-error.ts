@@ -10,10 +10,10 @@ export class LostEntriesError extends ExplainedError {
 
   constructor(lastIndex: Index, commit: Index) {
     super(
-      `the log ends at entry ${String(lastIndex)}, but this member has acknowledged those up to ${String(commit)}: ` +
-        "its data dir is an older copy, or was emptied. Put back the newest one; or, if the leader is an etcd, let another member " +
-        'lead ("etcdctl move-leader") and start this one again; ' +
-        "or remove the member and add it again with empty folders",
+      `the log ends at entry ${String(lastIndex)}, but this member has acknowledged entries up to ` +
+        `${String(commit)}: its data directory is an older copy or was emptied. Restore the newest copy, or ` +
+        "remove the member and add it again with empty directories. If the leader runs etcd, you can instead " +
+        'transfer leadership ("etcdctl move-leader") and restart this member',
     );
   }
 }

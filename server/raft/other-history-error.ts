@@ -11,9 +11,10 @@ export class OtherHistoryError extends ExplainedError {
 
   constructor(theirs: EntryId, ours: Term) {
     super(
-      `entry ${String(theirs.index)} is committed here with term ${String(ours)}, the leader has another one of term ` +
-        `${String(theirs.term)}: the others have lost acknowledged writes that this data dir still holds. Keep a copy of it, ` +
-        "then remove the member and add it again with empty folders; or stop the others and go on from here with --force-new-cluster",
+      `entry ${String(theirs.index)} is committed here with term ${String(ours)}, but the leader has it ` +
+        `with term ${String(theirs.term)}: the other members have lost acknowledged writes that this data ` +
+        "directory still holds. Back it up, then remove the member and add it again with empty directories. To " +
+        "keep these writes instead, stop the other members and start this one with --force-new-cluster",
     );
   }
 }

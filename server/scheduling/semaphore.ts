@@ -1,10 +1,13 @@
 import { Fifo } from "../base/fifo.ts";
 import type { Clock } from "../ports/clock.ts";
 
-interface Waiter {
-  /** Undefined once the waiter has left the queue. */
+/** A waiter that may leave the queue. `grant` is undefined once it has left. */
+interface CancellableWaiter {
   grant: (() => void) | undefined;
 }
+
+/** A waiter that cannot leave is only its function, which saves an allocation. */
+type Waiter = (() => void) | CancellableWaiter;
 
 /** Limits how many asynchronous operations run at a time. The others wait in order of arrival. */
 export class Semaphore {
@@ -23,7 +26,7 @@ export class Semaphore {
 
   /** Runs an operation as soon as a slot is free. */
   async run<T>(operation: () => Promise<T>): Promise<T> {
-    if (!this.tryAcquire()) await new Promise<void>((grant) => void this.#enqueue(grant));
+    if (!this.tryAcquire()) await new Promise<void>((grant) => this.#enqueue(grant));
     try {
       return await operation();
     } finally {
@@ -58,9 +61,10 @@ export class Semaphore {
   /** Passes a slot to the next waiter, or frees it. */
   release(): void {
     for (let next = this.#queue.take(); next; next = this.#queue.take()) {
-      if (!next.grant) continue;
+      const grant = typeof next === "function" ? next : next.grant;
+      if (!grant) continue;
       this.#waiting--;
-      return next.grant();
+      return grant();
     }
     this.#free++;
   }
@@ -69,10 +73,13 @@ export class Semaphore {
   #acquire(watch: (leave: () => void) => () => void): Promise<boolean> {
     if (this.tryAcquire()) return Promise.resolve(true);
     return new Promise((resolve) => {
-      const waiter = this.#enqueue(() => {
-        unwatch();
-        resolve(true);
-      });
+      const waiter: CancellableWaiter = {
+        grant: () => {
+          unwatch();
+          resolve(true);
+        },
+      };
+      this.#enqueue(waiter);
       const unwatch = watch(() => {
         waiter.grant = undefined;
         this.#waiting--;
@@ -81,10 +88,8 @@ export class Semaphore {
     });
   }
 
-  #enqueue(grant: () => void): Waiter {
-    const waiter = { grant };
+  #enqueue(waiter: Waiter): void {
     this.#queue.push(waiter);
     this.#waiting++;
-    return waiter;
   }
 }

@@ -63,7 +63,7 @@ export class BboltReader {
     const reader = new BboltReader(file, newest);
     const size = await file.size();
     if (size < reader.databaseBytes)
-      throw new SnapshotError(`it has ${size} bytes of ${reader.databaseBytes}: it is cut short`, file.path);
+      throw new SnapshotError(`the file is truncated: it has ${size} of ${reader.databaseBytes} bytes`, file.path);
     return reader;
   }
 
@@ -112,7 +112,7 @@ export class BboltReader {
   async leaf(id: number): Promise<{ readonly rows: readonly BboltRow[]; readonly position: number }> {
     this.#isBackwards = true;
     const page = await this.#page(id);
-    if (page.flags !== PageFlag.Leaf) throw this.#broken(`page ${id} is no leaf`);
+    if (page.flags !== PageFlag.Leaf) throw this.#broken(`page ${id} is not a leaf`);
     this.#checkAscending(page, undefined);
     return { rows: this.#plainRows(page), position: id * this.#meta.pageBytes };
   }
@@ -122,7 +122,7 @@ export class BboltReader {
       for (let i = 0; i < leaf.count; i++) {
         const [key, value] = leaf.row(i);
         if (leaf.rowFlags(i) !== BUCKET_FLAG || value.length < BUCKET_HEADER_BYTES)
-          throw this.#broken("the root holds something else than buckets");
+          throw this.#broken("the root contains an entry that is not a bucket");
         yield { name: new TextDecoder().decode(key), value };
       }
   }
@@ -136,14 +136,14 @@ export class BboltReader {
   /** A small bucket is one leaf in the value itself. */
   async *#inlineLeaf(bytes: Uint8Array): AsyncGenerator<Page> {
     const page = new Page(bytes, (reason) => this.#broken(`inline bucket: ${reason}`));
-    if (page.flags !== PageFlag.Leaf) throw this.#broken("an inline bucket is no leaf");
+    if (page.flags !== PageFlag.Leaf) throw this.#broken("an inline bucket is not a leaf");
     yield page;
   }
 
   #plainRows(leaf: Page): readonly BboltRow[] {
     const rows: BboltRow[] = [];
     for (let i = 0; i < leaf.count; i++) {
-      if (leaf.rowFlags(i) !== 0) throw this.#broken("a bucket lies within a bucket");
+      if (leaf.rowFlags(i) !== 0) throw this.#broken("nested buckets are not supported");
       rows.push(leaf.row(i));
     }
     return rows;
@@ -179,10 +179,10 @@ export class BboltReader {
     if (id < 2 || id >= pages) throw this.#broken(`page ${id} is out of range`);
     let bytes = await this.#read(id * pageBytes, pageBytes);
     const header = readPageHeader(new DataView(bytes.buffer, bytes.byteOffset), 0);
-    if (header.id !== id) throw this.#broken(`page ${id} calls itself ${header.id}`);
+    if (header.id !== id) throw this.#broken(`page ${id} has ID ${header.id} in its header`);
     if (header.flags !== PageFlag.Leaf && header.flags !== PageFlag.Branch)
       throw this.#broken(`page ${id} is neither a leaf nor a branch`);
-    if (id + header.overflow >= pages) throw this.#broken(`page ${id} goes beyond the end`);
+    if (id + header.overflow >= pages) throw this.#broken(`page ${id} extends beyond the end of the database`);
     if (header.overflow > 0) bytes = await this.#read(id * pageBytes, (1 + header.overflow) * pageBytes);
     return new Page(bytes, (reason) => this.#broken(`page ${id}: ${reason}`));
   }
@@ -194,7 +194,8 @@ export class BboltReader {
       start = Math.max(0, position + length - Math.max(length, MAX_READ_AHEAD_BYTES));
       bytes = await this.#file.read(start, position + length - start);
       this.#readAhead = { start, bytes };
-      if (start + bytes.length < position + length) throw this.#broken("it has become shorter");
+      if (start + bytes.length < position + length)
+        throw this.#broken("the file was truncated while it was being read");
     } else if (!isAhead) {
       const isNext = position >= start && position <= start + bytes.length;
       this.#readAheadBytes = isNext ? Math.min(2 * this.#readAheadBytes, MAX_READ_AHEAD_BYTES) : 0;
@@ -202,7 +203,7 @@ export class BboltReader {
       this.#readAheadBytes = Math.max(length, this.#readAheadBytes);
       start = position;
       this.#readAhead = { start, bytes };
-      if (bytes.length < length) throw this.#broken("it has become shorter");
+      if (bytes.length < length) throw this.#broken("the file was truncated while it was being read");
     }
     return bytes.subarray(position - start, position - start + length);
   }
@@ -221,14 +222,14 @@ class Page {
   readonly #broken: (reason: string) => SnapshotError;
 
   constructor(bytes: Uint8Array, broken: (reason: string) => SnapshotError) {
-    if (bytes.length < PAGE_HEADER_BYTES) throw broken("it is cut short");
+    if (bytes.length < PAGE_HEADER_BYTES) throw broken("the page is truncated");
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#broken = broken;
     const header = readPageHeader(this.#view, 0);
     this.flags = header.flags;
     this.count = header.count;
-    if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length) throw broken("it has too many elements");
+    if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length) throw broken("the page has too many elements");
   }
 
   rowFlags(i: number): number {
@@ -241,7 +242,7 @@ class Page {
     const start = element + this.#view.getUint32(element + 4, true);
     const keyEnd = start + this.#view.getUint32(element + 8, true);
     const end = keyEnd + this.#view.getUint32(element + 12, true);
-    if (end > this.#bytes.length) throw this.#broken("an element points beyond it");
+    if (end > this.#bytes.length) throw this.#broken("an element points beyond the page");
     return [this.#bytes.subarray(start, keyEnd), this.#bytes.subarray(keyEnd, end)];
   }
 

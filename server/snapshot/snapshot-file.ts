@@ -46,7 +46,7 @@ export async function trailerHashes(
   file: DiskFile,
 ): Promise<{ readonly expected: Uint8Array; readonly actual: Uint8Array }> {
   const size = await file.size();
-  if (!hasTrailer(size)) throw new SnapshotError("it has no hash at its end", file.path);
+  if (!hasTrailer(size)) throw new SnapshotError("the file has no trailing hash", file.path);
   const expected = await file.read(size - TRAILER_BYTES, TRAILER_BYTES);
   return { expected, actual: await hashOf(file, size - TRAILER_BYTES) };
 }
@@ -84,7 +84,7 @@ export interface SnapshotStatus {
 export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const reader = await BboltReader.open(file);
   const buckets = await reader.buckets();
-  if (!buckets.includes("meta")) throw new SnapshotError("it has no bucket meta", file.path);
+  if (!buckets.includes("meta")) throw new SnapshotError("the meta bucket is missing", file.path);
   const keys = new LargeMap<true>();
   let [hash, revision, version] = [0, 0, ""];
   for (const bucket of buckets) {
@@ -101,7 +101,8 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
 
 /** Adds or removes the user key of a row and returns the row's main revision. */
 function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: LargeMap<true>): Revision {
-  if (key.length < REVISION_KEY_BYTES) throw new SnapshotError("a key of bucket key is no revision", file.path);
+  if (key.length < REVISION_KEY_BYTES)
+    throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
   const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_LETTER;
   const name = Buffer.from(userKey(file, value)).toString("latin1");
   if (isTombstone) keys.delete(name);
@@ -120,7 +121,8 @@ export function userKey(file: DiskFile, value: Uint8Array): Uint8Array {
       reader.skip(tag, 0);
     }
   } catch (error) {
-    if (error instanceof WireError) throw new SnapshotError(`a row of bucket key: ${error.message}`, file.path);
+    if (error instanceof WireError)
+      throw new SnapshotError(`invalid row in the key bucket: ${error.message}`, file.path);
     throw error;
   }
   return new Uint8Array();

@@ -23,7 +23,7 @@ export function encodeRenewed(id: LeaseId, ttlSeconds: number): Uint8Array {
 /** Seconds that the lease has again. Throws on what is no such message. */
 export function decodeRenewed(bytes: Uint8Array, id: LeaseId): number {
   const { ID, TTL } = fromBinary(LeaseKeepAliveResponseSchema, bytes);
-  if (ID !== id) throw new Error("the answer is about another lease");
+  if (ID !== id) throw new Error("the response is for a different lease");
   return Number(TTL);
 }
 
@@ -35,7 +35,7 @@ export function encodeTimeToLiveQuestion(id: LeaseId, keys: boolean): Uint8Array
 /** Throws on what is no such message. */
 export function decodeTimeToLiveQuestion(bytes: Uint8Array): { readonly id: LeaseId; readonly keys: boolean } {
   const { LeaseTimeToLiveRequest: question } = fromBinary(LeaseInternalRequestSchema, bytes);
-  if (!question) throw new Error("no lease is asked about");
+  if (!question) throw new Error("the request names no lease");
   return { id: question.ID, keys: question.keys };
 }
 
@@ -56,6 +56,6 @@ export function encodeTimeToLive({ id, ttl, grantedTtl, keys }: LeaseTimeToLive)
 /** Throws on what is no such message. */
 export function decodeTimeToLive(bytes: Uint8Array, id: LeaseId): LeaseTimeToLive {
   const { LeaseTimeToLiveResponse: answer } = fromBinary(LeaseInternalResponseSchema, bytes);
-  if (answer?.ID !== id) throw new Error("the answer is about another lease");
+  if (answer?.ID !== id) throw new Error("the response is for a different lease");
   return { id, ttl: Number(answer.TTL), grantedTtl: Number(answer.grantedTTL), keys: answer.keys };
 }

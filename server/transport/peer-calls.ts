@@ -27,7 +27,7 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
     members: (urls, timeoutMs) =>
       ask(urls, timeoutMs, { path: "/members" }, ({ headers, body }) => {
         const id = parseHexId(headerOf(headers, "x-etcd-cluster-id") ?? "");
-        if (id === undefined) throw new SyntaxError("the answer names no cluster");
+        if (id === undefined) throw new SyntaxError("the response has no cluster ID");
         const applied = Number(headerOf(headers, APPLIED_HEADER)) || undefined;
         const appliedTerm = Number(headerOf(headers, APPLIED_TERM_HEADER)) || undefined;
         return { clusterId: id, members: parseMembers(textOf(body)), applied, appliedTerm };
@@ -160,7 +160,7 @@ function entryFault({ status }: PeerAnswer): DomainError | undefined {
 
 function parseEntryOutcome(text: string): EntryOutcome {
   if (text === "applied" || text === "failed" || text === "pending") return text;
-  throw new SyntaxError(`"${text.slice(0, 20)}" is no outcome of an entry`);
+  throw new SyntaxError(`"${text.slice(0, 20)}" is not a valid entry outcome`);
 }
 
 function parseBoolean(text: string): boolean {

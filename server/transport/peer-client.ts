@@ -156,7 +156,7 @@ export class PeerClient {
   #complete(request: ClientRequest, { body, timeoutMs }: PeerCall, leftMs: number): Promise<PeerAnswer> {
     return new Promise((resolve, reject) => {
       const timer = this.#options.clock.after(Math.max(leftMs, 1), () => {
-        request.destroy(tooLate(`no answer within ${String(timeoutMs)} ms`));
+        request.destroy(tooLate(`no response within ${String(timeoutMs)} ms`));
       });
       request.on("close", () => {
         timer.cancel();
@@ -199,7 +199,7 @@ export function answerTo(request: ClientRequest): Promise<PeerAnswer> {
     });
     request.on("error", reject);
     request.on("close", () => {
-      if (!hasResponse) reject(new Error("the peer closed the connection without an answer"));
+      if (!hasResponse) reject(new Error("the peer closed the connection without a response"));
     });
   });
 }
@@ -210,7 +210,7 @@ export async function readAnswer(response: IncomingMessage): Promise<PeerAnswer>
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > MAX_ANSWER_BYTES) throw new Error(`the answer exceeds ${String(MAX_ANSWER_BYTES)} bytes`);
+    if (length > MAX_ANSWER_BYTES) throw new Error(`the response exceeds ${String(MAX_ANSWER_BYTES)} bytes`);
     chunks.push(chunk);
   }
   return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };

@@ -67,7 +67,7 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
 async function serveEntryOutcome(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
   if (!isMethod(exchange, "GET")) return;
   const text = exchange.path.slice(ENTRY_PREFIX.length);
-  if (!/^\d{1,15}$/.test(text)) return sendError(exchange, 400, `"${text.slice(0, 20)}" is no index of an entry`);
+  if (!/^\d{1,15}$/.test(text)) return sendError(exchange, 400, `"${text.slice(0, 20)}" is not a valid entry index`);
   sendBody(exchange, "text/plain", await handlers.entryOutcome(Number(text)));
 }
 

@@ -24,11 +24,11 @@ function list(texts: readonly string[]): string {
 /** The inverse of `membersJson`; throws a SyntaxError on anything else. */
 export function parseMembers(text: string): readonly RemoteMember[] {
   const members = parseIdJson(text);
-  if (!Array.isArray(members)) throw new SyntaxError("the answer is no list of members");
+  if (!Array.isArray(members)) throw new SyntaxError("the response is not a member list");
   return members.map((value: unknown) => {
     const member = record(value);
     const { id, name, isLearner } = member;
-    if (typeof id !== "bigint" || id <= 0n) throw new SyntaxError("a member has no id");
+    if (typeof id !== "bigint" || id <= 0n) throw new SyntaxError("a member has no ID");
     return {
       id,
       name: typeof name === "string" ? name : "",
@@ -47,7 +47,7 @@ export function versionJson({ etcdserver, etcdcluster, storage, kvorum }: PeerVe
 /** The inverse of `versionJson`; throws a SyntaxError on anything else. */
 export function parseVersion(text: string): PeerVersion {
   const { etcdserver, etcdcluster, storage, kvorum } = record(JSON.parse(text));
-  if (typeof etcdserver !== "string") throw new SyntaxError("the answer is no version");
+  if (typeof etcdserver !== "string") throw new SyntaxError("the response is not a version");
   return {
     etcdserver,
     etcdcluster: typeof etcdcluster === "string" ? etcdcluster : "not_decided",
@@ -83,7 +83,7 @@ export function parseHashKvRequest(text: string): number {
 }
 
 function record(value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== "object" || value === null) throw new SyntaxError("the JSON is no object");
+  if (typeof value !== "object" || value === null) throw new SyntaxError("the JSON value is not an object");
   return value as Readonly<Record<string, unknown>>;
 }
 
@@ -93,6 +93,6 @@ function strings(value: unknown): readonly string[] {
 
 function counter(value: unknown): number {
   if (value === undefined) return 0;
-  if (!Number.isSafeInteger(value)) throw new SyntaxError("a counter is no whole number");
+  if (!Number.isSafeInteger(value)) throw new SyntaxError("a counter is not an integer");
   return value as number;
 }

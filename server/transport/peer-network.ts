@@ -201,7 +201,7 @@ export class PeerNetwork implements Network {
     if (isLocalMessage(type) || isLocalTarget(from)) return "local message";
     if (to !== this.identity.selfId) return "message to another member";
     if (this.#options.handlers.isRemoved(from)) return "message from removed member";
-    if ((type === MessageType.Snap) !== hasDatabase) return "snapshot without its database";
+    if ((type === MessageType.Snap) !== hasDatabase) return "snapshot message without snapshot data";
     // Raft has to look into it before it has a place in the log, and ends with what it cannot read.
     if (type === MessageType.Prop && !entries.every(isReadable)) return "malformed configuration change";
     return undefined;

@@ -109,8 +109,8 @@ export class RaftHttp {
     const difference = this.#differenceTo(from, headers);
     for (const [name, value] of Object.entries(data.headersFor(from))) exchange.response.setHeader(name, value);
     if (difference === "their-twin")
-      sendError(exchange, TWIN_STATUS, "another process answers at the sender's peer URLs");
-    else if (difference) sendError(exchange, 412, "it has other data");
+      sendError(exchange, TWIN_STATUS, "another process responds at the sender's peer URLs");
+    else if (difference) sendError(exchange, 412, "the members' data has diverged");
     if (from === undefined) return !difference;
     if (difference) handlers.onOtherData(from, difference);
     // Two that both have other disks than before would wait for each other.

@@ -160,7 +160,7 @@ class SnapshotStream {
 
   async #next(): Promise<Buffer | undefined> {
     const timer = this.#clock.after(SILENCE_DEADLINE_MS, () => {
-      this.#exchange.request.destroy(new Error(`nothing came for ${String(SILENCE_DEADLINE_MS)} ms`));
+      this.#exchange.request.destroy(new Error(`no data received for ${String(SILENCE_DEADLINE_MS)} ms`));
     });
     try {
       const { done, value } = await this.#chunks.next();

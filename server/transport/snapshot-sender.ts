@@ -57,7 +57,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
     await Promise.race([written, answer]);
     if (!isWritten) return await early(answer);
     const timer = transfer.clock.after(INSTALL_TIMEOUT_MS, () => {
-      request.destroy(new Error(`no answer within ${String(INSTALL_TIMEOUT_MS)} ms`));
+      request.destroy(new Error(`no response within ${String(INSTALL_TIMEOUT_MS)} ms`));
     });
     return await answer.finally(() => {
       timer.cancel();
@@ -73,7 +73,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
 /** An answer before the database was there can only be a refusal. */
 async function early(answer: Promise<PeerAnswer>): Promise<PeerAnswer> {
   const { status, ...rest } = await answer;
-  if (status === 204) throw new Error("the peer answered before it had the whole database");
+  if (status === 204) throw new Error("the peer responded before it had received the whole snapshot");
   return { status, ...rest };
 }
 
@@ -91,7 +91,7 @@ async function writeBody(request: ClientRequest, transfer: SnapshotTransfer): Pr
     await write(piece);
   }
   if (sentBytes !== body.sizeBytes)
-    throw new Error(`the database has ${String(sentBytes)} bytes instead of ${String(body.sizeBytes)}`);
+    throw new Error(`the snapshot has ${String(sentBytes)} bytes instead of ${String(body.sizeBytes)}`);
   request.end();
 }
 
@@ -104,7 +104,7 @@ async function writePiece(
   let stalls = 0;
   const timer = clock.every(STALL_MS, () => {
     if (++stalls <= MAX_HEARD_STALLS && isHeard()) return;
-    request.destroy(new Error(`the peer took nothing for ${String(stalls * STALL_MS)} ms`));
+    request.destroy(new Error(`the peer accepted no data for ${String(stalls * STALL_MS)} ms`));
   });
   const onClose = Promise.withResolvers<void>();
   request.once("close", onClose.resolve);

@@ -74,7 +74,7 @@ export class StreamReader {
   checkDeadline(): void {
     const attempt = this.#attempt;
     if (attempt && this.#options.clock.monotonicMs() - attempt.lastHeardMs > SILENCE_DEADLINE_MS)
-      this.#fail(attempt, `nothing was heard for ${String(SILENCE_DEADLINE_MS)} ms`);
+      this.#fail(attempt, `no data received for ${String(SILENCE_DEADLINE_MS)} ms`);
   }
 
   close(): void {
@@ -130,7 +130,7 @@ export class StreamReader {
     if (response.statusCode === 200 && !difference) data.learn(peerId, response.headers);
     gate.answered();
     if (response.statusCode !== 200) this.#refused(attempt, response).catch(() => undefined);
-    else if (difference) this.#fail(attempt, "it has other data");
+    else if (difference) this.#fail(attempt, "the members' data has diverged");
     else if (headerOf(response.headers, "x-server-version") === undefined)
       this.#fail(attempt, "unsupported stream type");
     else this.#listen(attempt, response);

@@ -131,24 +131,27 @@ function announcedLearner(remote: RemoteMembers, wanted: InitialMember, announce
   const urls = wanted.peerUrls.join(",");
   if (remote.clusterId !== announced.clusterId) {
     throw new WrongMemberError(
-      `the cluster that answers has the id ${hexId(remote.clusterId)}, not ${hexId(announced.clusterId)}: nothing is joined`,
+      `refusing to join: the responding cluster has ID ${hexId(remote.clusterId)}, but ` +
+        `${hexId(announced.clusterId)} was expected`,
     );
   }
   const self = onePerPlace(remote.members).find((member) => sameTexts(member.peerUrls, wanted.peerUrls));
   if (!self) {
     throw new BootstrapError(
-      `the running cluster has no member with the peer URLs ${urls}: add it as a learner before it is started as ${id}`,
+      `the running cluster has no member with the peer URLs ${urls}: add it as a learner before starting it ` +
+        `as ${id}`,
     );
   }
   if (self.id !== announced.selfId) {
     throw new BootstrapError(
-      `the member with the peer URLs ${urls} is ${hexId(self.id)}, not ${id}: start it as that one`,
+      `the member with the peer URLs ${urls} has ID ${hexId(self.id)}, not ${id}: start it with the ID ` +
+        "that the cluster lists",
     );
   }
   if (!self.isLearner || self.clientUrls.length > 0) {
     throw new WrongMemberError(
-      `member ${id} has run before: what its disk held is gone, and it must not come back without it; ` +
-        `replace it by a member with a new id`,
+      `member ${id} has run before and has lost its data, so it must not rejoin; replace it with a member ` +
+        "that has a new ID",
     );
   }
   return self;
@@ -163,8 +166,8 @@ async function memberByFlags(
   const places = onePerPlace(remote.members);
   if (places.length !== named.length) {
     throw new BootstrapError(
-      `member count is unequal: --initial-cluster names ${String(named.length)} members, the running ` +
-        `cluster has ${String(places.length)}: add the member first ("etcdctl member add") and name them all`,
+      `member count is unequal: --initial-cluster lists ${String(named.length)} members, but the running ` +
+        `cluster has ${String(places.length)}: add the member first ("etcdctl member add") and list all members`,
     );
   }
   const members = sameUrls ? await asTheClusterWrites(named, places, sameUrls) : named;
@@ -239,15 +242,16 @@ async function refuseSecondBirth(
     // A peer that knows somebody's client URLs has applied all founders.
     if (!known && answer.value.clusterId === clusterId && members.some(({ clientUrls }) => clientUrls.length > 0)) {
       throw new BootstrapError(
-        `member ${hexId(selfId)} has been permanently removed from the cluster that these flags once founded: ` +
-          'add it again ("etcdctl member add") and start it with the flags that this prints',
+        `member ${hexId(selfId)} has been permanently removed from the cluster that these flags bootstrapped: ` +
+          'add it again ("etcdctl member add") and start it with the flags that the command prints',
       );
     }
     if (known && known.clientUrls.length > 0) {
       throw new BootstrapError(
-        `member ${hexId(selfId)} has already been bootstrapped: its data dir is empty but the cluster knows it; ` +
-          "start it with --initial-cluster-state=existing and all members in --initial-cluster to join again, or, if the others cannot do without what it held, " +
-          'remove it and add it again ("etcdctl member remove", "etcdctl member add")',
+        `member ${hexId(selfId)} has already been bootstrapped: its data directory is empty, but the cluster ` +
+          "knows it. To rejoin, start it with --initial-cluster-state=existing and all members in " +
+          "--initial-cluster. If the other members depend on the data that it held, remove it and add it again " +
+          '("etcdctl member remove", "etcdctl member add")',
       );
     }
   }
@@ -266,9 +270,9 @@ async function refuseNeededDisk(self: RemoteMember, members: readonly RemoteMemb
   const readable = await readableMembers(others, { wanted, timeoutMs: JOIN_TIMEOUT_MS }, world);
   if (readable.length >= wanted) return;
   throw new BootstrapError(
-    `member ${hexId(self.id)} has run before, and its data dir is empty: writes that it acknowledged may be missing elsewhere, for only ` +
-      `${String(readable.length)} of the other members can be read from, and ${String(wanted)} are needed; ` +
-      "start them first, and this one then",
+    `member ${hexId(self.id)} has run before, and its data directory is empty. Writes that it acknowledged ` +
+      `may be missing elsewhere, because only ${String(readable.length)} of the other members can serve ` +
+      `reads and ${String(wanted)} are needed. Start the other members first, then this one`,
   );
 }
 
@@ -276,8 +280,8 @@ async function membersOfRunningCluster(others: readonly InitialMember[], calls: 
   const urls = others.flatMap((member) => member.peerUrls).toSorted();
   if (urls.length === 0) {
     throw new BootstrapError(
-      "cannot fetch cluster info from peer urls: --initial-cluster names nobody but this member: name the members " +
-        "that run, too, or found a new cluster with --initial-cluster-state=new",
+      "cannot fetch cluster info from peer urls: --initial-cluster lists only this member. List the running " +
+        "members too, or bootstrap a new cluster with --initial-cluster-state=new",
     );
   }
   for (const url of urls) {
@@ -288,7 +292,8 @@ async function membersOfRunningCluster(others: readonly InitialMember[], calls: 
     }
   }
   throw new BootstrapError(
-    `cannot fetch cluster info from peer urls: none of ${urls.join(",")} answered /members; are they running and reachable from here?`,
+    `cannot fetch cluster info from peer urls: none of ${urls.join(",")} responded to /members; check that ` +
+      "they are running and reachable from this host",
   );
 }
 
@@ -306,12 +311,13 @@ async function checkVersions(members: readonly RemoteMember[], self: NodeId, wor
     const [major, minor] = majorMinor(version);
     if (major !== ownMajor || minor > ownMinor) {
       throw new BootstrapError(
-        `incompatible with current running cluster: its version is ${version}, ours ${own}: see --compatibility`,
+        `incompatible with current running cluster: its version is ${version}, but this member's is ${own}; ` +
+          "check --compatibility",
       );
     }
   }
   if (!hasAnswer && others.length > 0) {
-    throw new BootstrapError("incompatible with current running cluster: no member answered /version");
+    throw new BootstrapError("incompatible with current running cluster: no member responded to /version");
   }
 }
 

@@ -80,8 +80,8 @@ export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<v
   }
   if (folder.member !== restoringFolder(folder.root) && (await disk.exists(restoringFolder(folder.root)))) {
     throw new DataFolderError(
-      `data dir ${folder.root}: a restore into it has not come to its end: run "etcdutl snapshot restore" again, ` +
-        "or empty the folder to begin without the snapshot",
+      `data directory ${folder.root}: a restore into it did not finish. Run "etcdutl snapshot restore" ` +
+        "again, or empty the directory to start without the snapshot",
     );
   }
   if (await hasEtcdDatabase(disk, folder)) throw new DataFolderError(writtenByEtcd(folder));
@@ -89,23 +89,23 @@ export async function checkDataFolder(disk: Disk, folder: DataFolder): Promise<v
 
 function writtenByEtcd(folder: DataFolder): string {
   return (
-    `data dir ${folder.root} was written by etcd, not by Kvorum. ` +
-    "To replace one member of a running cluster, remove that member and add it again with an empty data dir " +
-    '("etcdctl member remove", "etcdctl member add"). ' +
-    'To move a whole cluster, run "etcdctl snapshot save FILE" against it and then "etcdutl snapshot restore FILE --data-dir NEW". ' +
-    `If etcd does not run any more, use "etcdutl snapshot restore ${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW", ` +
-    "which needs a cleanly stopped etcd. Either restore makes a new cluster"
+    `data directory ${folder.root} was written by etcd, not by Kvorum. To replace one member of a running ` +
+    'cluster, remove that member and add it again with an empty data directory ("etcdctl member remove", ' +
+    '"etcdctl member add"). To move a whole cluster, run "etcdctl snapshot save FILE" against it and then ' +
+    '"etcdutl snapshot restore FILE --data-dir NEW". If etcd is not running, use "etcdutl snapshot restore ' +
+    `${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW", which needs a cleanly stopped etcd. ` +
+    "Either restore creates a new cluster"
   );
 }
 
 function openedByEtcd(folder: DataFolder): string {
   const database = etcdDatabasePath(folder);
   return (
-    `data dir ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's database, ` +
-    "and the log may hold writes that etcd applied to an empty store. " +
-    "If other members are healthy, remove this member and add it again with an empty data dir. " +
-    `Otherwise "etcdutl snapshot restore ${folder.root} --data-dir NEW" makes a new cluster from Kvorum's store, without etcd's writes. ` +
-    `If etcd never served from this data dir, move ${database} away and start again`
+    `data directory ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's ` +
+    "database, and the WAL may hold writes that etcd applied to an empty store. If other members are " +
+    'healthy, remove this member and add it again with an empty data directory. Otherwise "etcdutl snapshot ' +
+    `restore ${folder.root} --data-dir NEW" creates a new cluster from Kvorum's store, without etcd's ` +
+    `writes. If etcd never served from this data directory, move ${database} away and start again`
   );
 }
 
@@ -143,8 +143,8 @@ export async function checkFormat(disk: Disk, folder: DataFolder): Promise<void>
   if (version <= FORMAT_VERSION) return;
   throw new DataFolderError(
     Number.isNaN(version)
-      ? `data dir ${folder.root}: ${path} does not hold a format version`
-      : `data dir ${folder.root} has format ${String(version)}, written by a newer release; this one knows ` +
-          `${String(FORMAT_VERSION)}: start the newer release again`,
+      ? `data directory ${folder.root}: ${path} does not contain a format version`
+      : `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
+          `release supports format ${String(FORMAT_VERSION)}: start the newer release again`,
   );
 }

@@ -18,7 +18,7 @@ import { hasLogBegun, surveyWal } from "./wal-survey.ts";
 /** What becomes of a data dir; a DataFolderError if what is in it does not fit together. Changes nothing. */
 export async function inspectData(disk: Disk, folder: DataFolder): Promise<Exclude<DataVerdict, { kind: "refuse" }>> {
   const verdict = judgeData(await surveyData(disk, folder));
-  if (verdict.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${verdict.reason}`);
+  if (verdict.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${verdict.reason}`);
   return verdict;
 }
 

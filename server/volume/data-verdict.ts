@@ -55,27 +55,27 @@ export function judgeData(survey: DataSurvey): DataVerdict {
   if (!log) return store ? withoutLog(survey, store) : { kind: "begin" };
   if (log.mark && !isSameMember(log.mark, log.contents)) {
     return refuse(
-      `the log ${walFolder} was written by ${memberText(log.contents)}, its mark names ${memberText(log.mark)}`,
+      `the WAL in ${walFolder} was written by ${memberText(log.contents)}, but its marker file names ${memberText(log.mark)}`,
     );
   }
   if (!store) return withoutStore(survey, log);
   const { mark } = store;
   if (mark && !isSameMember(mark, log.contents)) {
     return refuse(
-      `the store ${store.folder} belongs to ${memberText(mark)}, the log ${walFolder} to ${memberText(log.contents)}: ` +
-        "give each member its own --data-dir and --wal-dir",
+      `the store ${store.folder} belongs to ${memberText(mark)}, but the WAL in ${walFolder} belongs to ` +
+        `${memberText(log.contents)}: give each member its own --data-dir and --wal-dir`,
     );
   }
   if (mark && mark.log !== log.mark?.log) {
-    return refuse(
-      `the log ${walFolder} is not the one that the store ${store.folder} belongs to: ${whereLogIs(survey, mark)}`,
-    );
+    return refuse(`the WAL in ${walFolder} does not belong to the store ${store.folder}: ${whereLogIs(survey, mark)}`);
   }
   return { kind: "resume", log, store };
 }
 
 function withoutLog(survey: DataSurvey, { folder, mark }: FoundStore): Refusal {
-  return refuse(`the store ${folder} has lost its log, ${survey.walFolder} holds none: ${whereLogIs(survey, mark)}`);
+  return refuse(
+    `the store ${folder} has lost its WAL, which is not in ${survey.walFolder}: ${whereLogIs(survey, mark)}`,
+  );
 }
 
 function withoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): DataVerdict {
@@ -83,26 +83,28 @@ function withoutStore({ walFolder, isPrepared }: DataSurvey, log: FoundLog): Dat
   // Etcd may be writing it just now.
   if (!log.mark && !isPrepared) {
     return refuse(
-      `the log ${walFolder} is etcd's, or that of a member whose data dir is another: name that one with --data-dir, ` +
-        "or another folder with --wal-dir; data of etcd's come by way of a snapshot",
+      `the WAL in ${walFolder} belongs to etcd or to a member with a different data directory. Set ` +
+        "--data-dir to that member's directory, or choose a different --wal-dir. To import data from etcd, " +
+        "restore a snapshot",
     );
   }
   if (!hasBegun) return { kind: "begin" };
   // Earlier releases did not sync the name of their first store: a log that is still whole fills another one.
   if (!log.mark && markers.every(({ index }) => index === 0)) return { kind: "resume", log, store: undefined };
   return refuse(
-    `the log ${walFolder} belongs to ${memberText(log.contents)}, and its store is not there: ` +
-      "mount its volume, or name its folder with --data-dir; if it is lost, remove the member and add it again with empty folders",
+    `the WAL in ${walFolder} belongs to ${memberText(log.contents)}, but its store is missing: mount the ` +
+      "store's volume, or set --data-dir to its directory. If the store is lost, remove the member and add it " +
+      "again with empty directories",
   );
 }
 
 function whereLogIs({ logElsewhere }: DataSurvey, mark: StoreMark | undefined): string {
-  if (logElsewhere !== undefined) return `it is in ${logElsewhere}: start with --wal-dir=${logElsewhere}`;
+  if (logElsewhere !== undefined) return `the store's WAL is in ${logElsewhere}; start with --wal-dir=${logElsewhere}`;
   const last = separateWalFolder(mark);
-  const before = last === undefined ? "" : `, last ${last}`;
+  const before = last === undefined ? "" : ` (previously ${last})`;
   return (
-    `mount its volume, or name its folder with --wal-dir${before}; ` +
-    `if it is lost, remove the member and add it again with empty folders; ${ONLY_MEMBER_ADVICE}`
+    `mount the WAL's volume, or set --wal-dir to its directory${before}. If the WAL is lost, remove the ` +
+    `member and add it again with empty directories. ${ONLY_MEMBER_ADVICE}`
   );
 }
 
@@ -125,8 +127,8 @@ export function judgePositions(
   // Whatever a marker names was in the store before: one that is empty is another one.
   if (!marker || (index === 0 && markers.some((later) => later.index > 0))) {
     return refuse(
-      `the store ${store.folder} ends at entry ${String(index)}, before what its log still holds: ` +
-        "it is an older copy, put back the one that was with the log",
+      `the store ${store.folder} ends at entry ${String(index)}, before the start of its WAL, so it is an ` +
+        "older copy; restore the store that belongs with this WAL",
     );
   }
   const inLog = marker.index === index ? marker.term : contents.termAt(index);
@@ -135,10 +137,10 @@ export function judgePositions(
   if (isNewborn && index > 0) return { kind: "installed", marker };
   return refuse(
     index > lastIndex
-      ? `the log ends at entry ${String(lastIndex)}, the store ${store.folder} at ${String(index)}: ` +
-          "it is an older copy of the log, put back the one that was with the store"
-      : `entry ${String(index)} has term ${String(inLog)} in the log and term ${String(term)} in the store ${store.folder}: ` +
-          "they are of two histories, put back those that belong together",
+      ? `the WAL ends at entry ${String(lastIndex)}, but the store ${store.folder} ends at entry ` +
+          `${String(index)}, so the WAL is an older copy; restore the WAL that belongs with this store`
+      : `entry ${String(index)} has term ${String(inLog)} in the WAL and term ${String(term)} in the store ` +
+          `${store.folder}, so their histories have diverged; restore a WAL and a store that belong together`,
   );
 }
 

@@ -37,8 +37,9 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
   const mark = join(folder.member, MARK);
   if (await disk.exists(mark)) {
     throw new BootstrapError(
-      "--force-new-cluster was given at the last start, too, and would now remove the members that have joined since: " +
-        `start without it. If they are lost for good, delete ${mark} and start with it again`,
+      "--force-new-cluster was also set at the last start, and would now remove the members that have joined " +
+        `since: start without it. If those members are permanently lost, delete ${mark} and start with the ` +
+        "flag again",
     );
   }
   logger.info("--force-new-cluster: checking that the other members have no quorum");
@@ -53,17 +54,18 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
   const [serving] = await readableMembers(running, { wanted: 1, timeoutMs: ELECTION_MS }, world);
   if (serving) {
     throw new BootstrapError(
-      `--force-new-cluster: the cluster still works (${named(serving)} has a quorum): ` +
-        "start without the flag, or stop the other members first. To make a separate cluster of this data, use " +
-        '"etcdutl snapshot restore DATA-DIR --data-dir NEW"',
+      `--force-new-cluster: the cluster still works (${named(serving)} has a quorum): start without the ` +
+        'flag, or stop the other members first. To create a separate cluster from this data, use "etcdutl ' +
+        'snapshot restore DATA-DIR --data-dir NEW"',
     );
   }
   // A former leader's log may be longer, and end in entries that its successor has replaced.
   const ahead = running.find(({ applied = 0, appliedTerm = 0 }) => applied > kept.index || appliedTerm > kept.term);
   if (!ahead) return;
   throw new BootstrapError(
-    `--force-new-cluster: ${named(ahead)} has applied entry ${String(ahead.applied)}, which this one lacks (its log ends at ` +
-      `${String(kept.index)}, in term ${String(kept.term)}): give the flag to that member instead, or stop it if its writes may be lost`,
+    `--force-new-cluster: ${named(ahead)} has applied entry ${String(ahead.applied)}, which this member ` +
+      `lacks (its log ends at ${String(kept.index)}, in term ${String(kept.term)}): use the flag on that ` +
+      "member instead, or stop that member if its writes may be discarded",
   );
 }
 

@@ -58,7 +58,7 @@ export async function forceNewCluster(options: ForceOptions): Promise<RecoveredL
   const entries = changes.map((entry, position) => ({ ...entry, term, index: commit + 1 + position }));
   const hardState = { ...log.hardState, commit: commit + entries.length };
   await wal.append({ entries, hardState, sync: true });
-  logger.warn("forcing a new cluster of this member alone", {
+  logger.warn("forcing a new cluster with this member as its only member", {
     "local-member-id": hexId(selfId),
     "commit-index": hardState.commit,
     "removed-member-ids": others.map(hexId),
@@ -133,8 +133,8 @@ function contextOf({ context }: ConfChangeV2): MemberContext {
 
 function withoutVote(selfId: NodeId): string {
   return (
-    `--force-new-cluster: member ${hexId(selfId)} has no vote (it is a learner, or was removed): ` +
-    "start a voting member with this flag, or restore a snapshot, or what this member's store holds " +
-    '("etcdutl snapshot restore DATA-DIR --data-dir NEW")'
+    `--force-new-cluster: member ${hexId(selfId)} is not a voter (it is a learner or was removed). Use the ` +
+    "flag on a voting member, restore a snapshot, or restore from this member's store (\"etcdutl snapshot " +
+    'restore DATA-DIR --data-dir NEW")'
   );
 }

@@ -49,7 +49,7 @@ export class KnownLogs {
       for (const [id, log] of Object.entries<string>(logs))
         known.#logs.set(id, { log, first: first ? first[id] : log, applied: applied?.[id] ?? 0 });
     } catch (error) {
-      logger.warn("what is known of the other members' logs cannot be read", { path, error: messageOf(error) });
+      logger.warn("failed to read the recorded WAL identities of the other members", { path, error: messageOf(error) });
     }
     return known;
   }
@@ -98,7 +98,7 @@ export class KnownLogs {
       this.#isFailing = false;
     } catch (error) {
       if (!this.#isFailing)
-        this.#logger.warn("failed to write down the other members' logs", { error: messageOf(error) });
+        this.#logger.warn("failed to record the WAL identities of the other members", { error: messageOf(error) });
       this.#isFailing = true;
     }
   }

@@ -64,7 +64,7 @@ export async function readLogMark(disk: Disk, folder: string): Promise<LogMark |
 export async function readStoreMark(disk: Disk, folder: string): Promise<StoreMark | undefined> {
   return readMark(disk, folder, (fields) => {
     const { bornAt, walFolder } = fields;
-    if (typeof bornAt !== "number" || typeof walFolder !== "string") throw new SyntaxError("it is no mark of a store");
+    if (typeof bornAt !== "number" || typeof walFolder !== "string") throw new SyntaxError("not a store marker file");
     return { ...logMarkFrom(fields), bornAt, walFolder };
   });
 }
@@ -84,22 +84,26 @@ async function readMark<T>(disk: Disk, folder: string, parse: (fields: Fields) =
 }
 
 /** Log and store are then compared by their positions, as an earlier release's. */
-const MEND = `if the log and the store beside it are known to belong together, remove ${MARK_FILE} from both: a start writes them anew`;
+const MEND =
+  `if you are sure that the WAL and the store belong together, remove ${MARK_FILE} from both, and the ` +
+  "next start re-creates it";
 
 function fieldsOf(content: string): Fields {
   const fields: unknown = JSON.parse(content);
-  if (typeof fields !== "object" || fields === null) throw new SyntaxError("it is no JSON object");
+  if (typeof fields !== "object" || fields === null) throw new SyntaxError("not a JSON object");
   const { format } = fields as Fields;
-  if (typeof format !== "number") throw new SyntaxError("it names no format");
+  if (typeof format !== "number") throw new SyntaxError("the format field is missing or invalid");
   if (format > FORMAT_VERSION) {
-    throw new DataFolderError(`${MARK_FILE} has format ${String(format)}, written by a newer release: start that one`);
+    throw new DataFolderError(
+      `${MARK_FILE} has format ${String(format)}, written by a newer release: start the newer release again`,
+    );
   }
   return fields as Fields;
 }
 
 function logMarkFrom(fields: Fields): LogMark {
   const { origin } = fields;
-  if (origin !== undefined && typeof origin !== "string") throw new SyntaxError("its origin is no text");
+  if (origin !== undefined && typeof origin !== "string") throw new SyntaxError("the origin field is not a string");
   return {
     origin,
     selfId: parseHexId(fields, "memberId"),

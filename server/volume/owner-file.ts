@@ -35,10 +35,10 @@ export function formatOwnerFile(owner: OwnerFile): string {
 export function parseOwnerFile(text: string): OwnerFile {
   const file = object(JSON.parse(text), "it");
   const { format, state } = file;
-  if (typeof format !== "number") throw new SyntaxError("it names no format");
+  if (typeof format !== "number") throw new SyntaxError("the format field is missing or invalid");
   if (format > FORMAT_VERSION) {
     throw new SyntaxError(
-      `it has format ${String(format)}, written by a newer release; this one knows ${String(FORMAT_VERSION)}`,
+      `it has format ${String(format)}, written by a newer release; this release supports format ${String(FORMAT_VERSION)}`,
     );
   }
   const permit = permitFrom(file["permit"]);
@@ -46,7 +46,7 @@ export function parseOwnerFile(text: string): OwnerFile {
   if (state === "granted") {
     return { state, permit, ...(before !== undefined && { before: memberFrom(object(before, "before")) }) };
   }
-  if (state !== "started") throw new SyntaxError(`its state is ${JSON.stringify(state)}`);
+  if (state !== "started") throw new SyntaxError(`unknown state ${JSON.stringify(state)}`);
   return { state, permit, member: memberFrom(file) };
 }
 
@@ -59,6 +59,6 @@ function memberFrom(of: Readonly<Record<string, unknown>>): MemberIdentity {
 }
 
 function object(value: unknown, what: string): Readonly<Record<string, unknown>> {
-  if (typeof value !== "object" || value === null) throw new SyntaxError(`${what} is no JSON object`);
+  if (typeof value !== "object" || value === null) throw new SyntaxError(`${what} is not a JSON object`);
   return value as Readonly<Record<string, unknown>>;
 }

@@ -90,7 +90,7 @@ export function permitFrom(value: unknown): Permit {
         formerClusterUid: nonEmpty(permit, "formerClusterUid"),
       };
     default:
-      throw new SyntaxError(`the permit's mode is ${JSON.stringify(mode)}: it has to be New, Join, Restore or Adopt`);
+      throw new SyntaxError(`the permit's mode is ${JSON.stringify(mode)}: it must be New, Join, Restore or Adopt`);
   }
 }
 
@@ -119,17 +119,17 @@ export function isSamePermit(a: Permit, b: Permit): boolean {
 export function parseHexId(of: Readonly<Record<string, unknown>>, field: string): bigint {
   const text = of[field];
   if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);
-  throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it has to be a 64-bit id in lower-case hex`);
+  throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);
 }
 
 function initialMembers(value: unknown): readonly InitialMember[] {
   if (!Array.isArray(value) || value.length === 0) {
-    throw new SyntaxError("initialCluster has to be a list of members with name and peerUrls");
+    throw new SyntaxError("initialCluster must be a list of members with name and peerUrls");
   }
   return value.map((entry: unknown) => {
     const { name, peerUrls } = record(entry, "a member of initialCluster");
     if (typeof name !== "string" || !Array.isArray(peerUrls) || peerUrls.length === 0 || !peerUrls.every(isText)) {
-      throw new SyntaxError("a member of initialCluster has to have a name and a list of peerUrls");
+      throw new SyntaxError("a member of initialCluster must have a name and a list of peerUrls");
     }
     return { name, peerUrls };
   });
@@ -141,19 +141,20 @@ function isText(value: unknown): value is string {
 
 function instant(of: Readonly<Record<string, unknown>>, field: string): string {
   const text = nonEmpty(of, field);
-  if (Number.isNaN(Date.parse(text))) throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it has to be a time`);
+  if (Number.isNaN(Date.parse(text)))
+    throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a timestamp`);
   return text;
 }
 
 function nonEmpty(of: Readonly<Record<string, unknown>>, field: string): string {
   const text = of[field];
   if (isText(text)) return text;
-  throw new SyntaxError(`${field} is missing, or is no text`);
+  throw new SyntaxError(`${field} is missing or is not a string`);
 }
 
 function record(value: unknown, what: string): Readonly<Record<string, unknown>> {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
-  throw new SyntaxError(`${what} is no JSON object`);
+  throw new SyntaxError(`${what} is not a JSON object`);
 }
 
 function parseJson(text: string, what: string): unknown {

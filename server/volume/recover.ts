@@ -73,7 +73,7 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     await release();
     // What log or store hold cannot be read.
     if (!(error instanceof WalError || error instanceof WireError)) throw error;
-    throw new DataFolderError(`data dir ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, { cause: error });
+    throw new DataFolderError(`data directory ${folder.root}: ${error.message}: ${DAMAGE_ADVICE}`, { cause: error });
   }
 }
 
@@ -95,7 +95,7 @@ async function restart(options: RecoverOptions, found: Resumable): Promise<Recov
     checkState(machine, folder);
     warnOfUnreadableNames(machine, options.logger);
     const position = judgePositions(found.log, place, state);
-    if (position.kind === "refuse") throw new DataFolderError(`data dir ${folder.root}: ${position.reason}`);
+    if (position.kind === "refuse") throw new DataFolderError(`data directory ${folder.root}: ${position.reason}`);
     if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
     const opened = await openLog(options, found.log, position, state);
     const log = options.forcesNewCluster
@@ -123,16 +123,17 @@ type Resumable = Extract<DataVerdict, { kind: "resume" }>;
 function checkState({ storageVersion, failedEntries }: StateMachine, folder: DataFolder): void {
   if (failedEntries.divergedAt !== undefined) {
     throw new DataFolderError(
-      `data dir ${folder.root}: this member has applied entry ${String(failedEntries.divergedAt)}, which the others could ` +
-        "not: its data is another. Remove the member from the cluster and add it again with an empty data dir",
+      `data directory ${folder.root}: this member applied entry ${String(failedEntries.divergedAt)}, which ` +
+        "the other members failed to apply, so its data has diverged. Remove the member from the cluster and add " +
+        "it again with an empty data directory",
     );
   }
   const { refusal } = storageVersion;
   if (refusal === undefined) return;
   throw new DataFolderError(
-    `data dir ${folder.root}: its store cannot be used: ${refusal}; ` +
-      'start the release that wrote it, with the same --compatibility ("etcdctl downgrade" is the way back), ' +
-      "or, if it was etcdutl migrate, let that bring it back to 3.6",
+    `data directory ${folder.root}: its store cannot be used: ${refusal}. Start the release that wrote ` +
+      'it, with the same --compatibility, and use "etcdctl downgrade" to downgrade. If "etcdutl migrate" ' +
+      "changed the store, use it to migrate back to 3.6",
   );
 }
 

@@ -68,9 +68,10 @@ export class RemovalMark {
   /** Both ways on for whoever knows that the others are wrong, or gone. */
   get advice(): string {
     return (
-      "if the cluster that goes on without this member is gone for good, or was made by mistake with --force-new-cluster, stop what is " +
-      `left of it, and either start this member with --force-new-cluster, or delete ${this.#path} on each member that says ` +
-      "this and start them again"
+      "if the cluster that continued without this member is permanently lost, or was created by mistake with " +
+      "--force-new-cluster, stop its remaining members. Then either start this member with " +
+      `--force-new-cluster, or delete ${this.#path} on each member that logs this message and restart those ` +
+      "members"
     );
   }
 
@@ -122,7 +123,7 @@ export class RemovalMark {
   /** If it fails, the next start knows what this one did, and asks once more. */
   #change(change: () => Promise<void>): void {
     this.#changes = this.#changes.then(change).catch((error: unknown) => {
-      this.#options.logger.warn("failed to write down what peers say of this member's removal", {
+      this.#options.logger.warn("failed to record the peers' reports of this member's removal", {
         error: messageOf(error),
       });
     });

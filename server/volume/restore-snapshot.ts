@@ -136,7 +136,7 @@ async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<vo
     }
   }
   for await (const rows of readDatabase(database)) if (rows.some(({ bucket }) => bucket === "meta")) return;
-  throw new SnapshotError("it has no bucket meta", database.path);
+  throw new SnapshotError("the meta bucket is missing", database.path);
 }
 
 async function build(options: RestoreTarget, source: RestoreSource): Promise<void> {
@@ -218,7 +218,7 @@ async function checkLoads(store: Store, identity: Identity, file: string): Promi
     await loadStore(store, machine);
   } catch (error) {
     const reason = messageOf(error);
-    throw Object.assign(new SnapshotError(`no member could start from it: ${reason}`, file), { cause: error });
+    throw Object.assign(new SnapshotError(`a member cannot start from it: ${reason}`, file), { cause: error });
   }
 }
 

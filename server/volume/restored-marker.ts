@@ -11,6 +11,6 @@ export interface RestoredMarker {
 export function parseRestoredMarker(text: string): RestoredMarker {
   const value: unknown = JSON.parse(text);
   const { clusterUid, backup } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof clusterUid !== "string" || clusterUid === "") throw new SyntaxError("it names no clusterUid");
+  if (typeof clusterUid !== "string" || clusterUid === "") throw new SyntaxError("clusterUid is missing or invalid");
   return { clusterUid, backup: typeof backup === "string" ? backup : "an unnamed backup" };
 }

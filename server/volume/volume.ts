@@ -44,14 +44,11 @@ export function judgeVolume(pod: Pod, contents: VolumeContents): VolumeVerdict {
   const { owner, data } = contents;
   if (isPrepared(pod, contents)) {
     const backup = contents.prepared?.backup ?? "";
-    return wait(
-      "Empty",
-      `data from ${backup} are to take the place of those in the volume: it waits for a Restore permit`,
-    );
+    return wait("Empty", `waiting for a Restore permit to replace the volume's data with data from ${backup}`);
   }
   switch (owner.kind) {
     case "unreadable":
-      return foreign(`owner.json cannot be read (${owner.reason}), so nobody knows whose the volume is`);
+      return foreign(`owner.json cannot be read (${owner.reason}), so the volume's owner is unknown`);
     case "absent":
       return judgeUnowned(pod, contents);
     case "present": {
@@ -63,8 +60,8 @@ export function judgeVolume(pod: Pod, contents: VolumeContents): VolumeVerdict {
       const { selfId, clusterId } = file.member;
       return wait(
         "Lost",
-        `member ${hexId(selfId)} of cluster ${hexId(clusterId)} ran here and its log is gone: ` +
-          `replace it; it waits for a permit under a new id`,
+        `member ${hexId(selfId)} of cluster ${hexId(clusterId)} ran here and its WAL is lost, so it must be ` +
+          "replaced; waiting for a permit with a new member ID",
       );
     }
   }
@@ -97,13 +94,13 @@ export function adoptableOwner(pod: Pod, contents: VolumeContents): OwnerFile | 
 function judgeGranted(pod: Pod, owner: GrantedOwner, contents: VolumeContents): VolumeVerdict {
   const { podUid, mode } = owner.permit;
   if (mode === "Restore" && !isRestored(pod, contents)) {
-    return wait("Granted", "a Restore permit was given, but the restored data are gone: it waits for another permit");
+    return wait("Granted", "a Restore permit was issued, but the restored data is missing; waiting for another permit");
   }
   if (podUid === pod.podUid) return { kind: "begin", owner };
   return wait(
     "Granted",
-    `a ${mode} permit was given to pod ${podUid}, which has never taken part; this is pod ${pod.podUid}: ` +
-      `it waits for a permit of its own`,
+    `a ${mode} permit was issued to pod ${podUid}, which never joined the cluster; this is pod ` +
+      `${pod.podUid}, waiting for its own permit`,
   );
 }
 
@@ -112,33 +109,33 @@ function judgeUnowned(pod: Pod, contents: VolumeContents): VolumeVerdict {
   if (restored.kind === "unreadable") return foreign(`restored.json cannot be read (${restored.reason})`);
   if (restored.kind === "absent") {
     return data === "none"
-      ? wait("Empty", "the volume is empty: it waits for a permit of the operator")
-      : foreign("the volume holds data of a member but no owner.json, so nobody knows whose they are");
+      ? wait("Empty", "the volume is empty; waiting for a permit from the operator")
+      : foreign("the volume holds member data but no owner.json, so its owner is unknown");
   }
   const { clusterUid, backup } = restored.content;
   if (clusterUid !== pod.clusterUid) {
-    return foreign(`the volume was restored for cluster ${clusterUid}, this pod belongs to ${pod.clusterUid}`);
+    return foreign(`the volume was restored for cluster ${clusterUid}, but this pod belongs to ${pod.clusterUid}`);
   }
   switch (data) {
     case "none":
-      return wait("Empty", `restored.json names ${backup}, but there are no data yet: it waits for a permit`);
+      return wait("Empty", `restored.json names ${backup}, but the volume has no data yet; waiting for a permit`);
     case "partial":
-      return foreign(`restored.json names ${backup}, but the data beside it have no log`);
+      return foreign(`restored.json names ${backup}, but the restored data has no WAL`);
     case "whole":
-      return wait("Empty", `the volume was restored from ${backup}: it waits for a Restore permit`);
+      return wait("Empty", `the volume was restored from ${backup}; waiting for a Restore permit`);
   }
 }
 
 function otherOwner(pod: Pod, { permit }: OwnerFile): string | undefined {
   if (permit.clusterUid === pod.clusterUid && permit.podName === pod.podName) return undefined;
   return (
-    `the volume belongs to pod ${permit.podName} of cluster ${permit.clusterUid}, ` +
-    `this is pod ${pod.podName} of cluster ${pod.clusterUid}`
+    `the volume belongs to pod ${permit.podName} of cluster ${permit.clusterUid}, but this is pod ` +
+    `${pod.podName} of cluster ${pod.clusterUid}`
   );
 }
 
 function foreign(reason: string): VolumeVerdict {
-  return wait("Foreign", `${reason}: nothing in it is touched`);
+  return wait("Foreign", `${reason}; the volume is left untouched`);
 }
 
 function wait(volume: Exclude<VolumeState, "Owned">, message: string): VolumeVerdict {

@@ -68,7 +68,7 @@ export async function surveyWal(disk: Disk, folder: string): Promise<WalSurvey> 
       if (item.snapshot.index > terms.lastIndex) terms.add(item.snapshot);
     }
   });
-  if (!metadata) throw new WalError("nothing says whose log it is", folder);
+  if (!metadata) throw new WalError("the member metadata is missing", folder);
   return {
     ...decodeWalMetadata(metadata),
     markers: markers.filter((marker) => marker.index <= commit),

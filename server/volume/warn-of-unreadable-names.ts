@@ -10,8 +10,9 @@ export function warnOfUnreadableNames({ auth }: StateMachine, logger: Logger): v
   const count = users.length + roles.length;
   if (count === 0) return;
   logger.warn(
-    "users or roles have names that are not UTF-8, and are called U+FFFD and their bytes in hexadecimal here; " +
-      "etcd 3.7 may end at a snapshot with them: delete them, through a member of etcd 3.6 if the cluster has one",
+    "some user or role names are not valid UTF-8, and are shown as U+FFFD followed by their bytes in " +
+      "hexadecimal. etcd 3.7 may crash on a snapshot that contains them. Delete them, through an etcd 3.6 " +
+      "member if the cluster has one",
     { count, users: users.slice(0, MAX_NAMES), roles: roles.slice(0, MAX_NAMES) },
   );
 }

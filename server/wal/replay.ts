@@ -99,7 +99,7 @@ function readFrame(window: Window, offset: number, isLast: boolean): Frame | "en
   const left = window.size - offset;
   const torn = (): "torn" => {
     if (isLast) return "torn";
-    throw new WalError("a record is cut short", window.path, offset);
+    throw new WalError("a record is truncated", window.path, offset);
   };
   if (left < FRAME_HEAD_BYTES) return torn();
   const at = offset - window.start;
@@ -165,6 +165,6 @@ class Window {
     const wanted = Math.min(Math.max(length, WINDOW_BYTES), this.size - offset);
     this.bytes = new Uint8Array(await this.#file.read(offset, wanted));
     this.start = offset;
-    if (this.bytes.length < length) throw new WalError("the file has become shorter", this.path, offset);
+    if (this.bytes.length < length) throw new WalError("the file was truncated during reading", this.path, offset);
   }
 }

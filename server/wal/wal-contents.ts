@@ -46,14 +46,14 @@ export async function readWal(disk: Disk, folder: string, visit: (item: WalItem)
 /** All segments of the folder, oldest first; a WalError if there is none. */
 export async function existingSegments(disk: Disk, folder: string): Promise<readonly SegmentName[]> {
   const segments = segmentsAmong(await disk.list(folder));
-  if (segments.length === 0) throw new WalError("there is no segment", folder);
+  if (segments.length === 0) throw new WalError("no segment found", folder);
   return segments;
 }
 
 /** The segments needed to read from an index on, without a gap in their sequence. */
 export function neededSegments(folder: string, segments: readonly SegmentName[], from: Index): readonly SegmentName[] {
   const needed = segmentsFrom(segments, from);
-  if (needed === undefined) throw new WalError(`no segment goes back to index ${from}`, folder);
+  if (needed === undefined) throw new WalError(`no segment covers index ${from}`, folder);
   return withoutGap(folder, needed);
 }
 
@@ -70,7 +70,7 @@ function decodeItem(record: WalRecord, file: string, offset: number): WalItem {
     return decodeByType(record, file, offset);
   } catch (error) {
     if (error instanceof WireError)
-      throw new WalError("a record does not fit its type", file, offset, { cause: error });
+      throw new WalError("a record's content does not match its type", file, offset, { cause: error });
     throw error;
   }
 }
@@ -84,7 +84,7 @@ function decodeByType({ type, data }: WalRecord, file: string, offset: number): 
     case RecordType.State: {
       const hardState = decodeHardState(data);
       // An entry would pass for a hard state, too, but for the bytes that a hard state does not have.
-      if (!equalBytes(encodeHardState(hardState), data)) throw new WireError("it is no hard state");
+      if (!equalBytes(encodeHardState(hardState), data)) throw new WireError("not a valid hard state");
       return { kind: "hard-state", hardState };
     }
     case RecordType.Snapshot:

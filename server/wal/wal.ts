@@ -139,7 +139,7 @@ export class Wal {
     folder: string,
     { metadata, ...options }: WalOptions & { readonly metadata: Uint8Array },
   ): Promise<Wal> {
-    if (await walExists(disk, folder)) throw new WalError("there is a log already", folder);
+    if (await walExists(disk, folder)) throw new WalError("a WAL already exists", folder);
     await disk.makeFolder(folder);
     const name = segmentName(0, 0);
     const writer = new RecordWriter(0);
@@ -179,7 +179,7 @@ export class Wal {
     const contents = collector.finish(folder);
     const last = must(needed.at(-1));
     // A segment's header is synced before its rename, so a missing header is corruption, not a torn write.
-    if (end.offset === 0) throw new WalError("the head is missing", join(folder, last.file));
+    if (end.offset === 0) throw new WalError("the segment header is missing", join(folder, last.file));
     if (end.isTorn) await keepBroken(disk, join(folder, last.file));
     const file = await openTail(disk, join(folder, last.file), end, options.segmentBytes ?? SEGMENT_BYTES);
     const { metadata, hardState } = contents;
@@ -215,7 +215,7 @@ export class Wal {
   async close(): Promise<void> {
     while (this.#running) await this.#running;
     const failure = this.#failure;
-    this.#failure = { error: new WalError("the log is closed", this.#folder) };
+    this.#failure = { error: new WalError("the WAL is closed", this.#folder) };
     if (!failure) await this.#file.datasync();
     await this.#file.close();
     await this.#preparer.discard();

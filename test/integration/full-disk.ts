@@ -90,7 +90,7 @@ async function snapshotDoesNotFit(): Promise<void> {
     const load = await startLoad(cluster, what);
     while (load.acknowledged * VALUE_BYTES < 2 * SMALL_MIB * MIB) await load.progress(STEP_TIMEOUT_MS);
     victim.start();
-    await victim.logged("make room on its disk", FULL_TIMEOUT_MS);
+    await victim.logged("not enough disk space for the leader's snapshot", FULL_TIMEOUT_MS);
     verdicts.check(true, `${what}: the member says so`);
     await load.progress(STEP_TIMEOUT_MS);
     resize(victim, LARGE_MIB);
@@ -105,7 +105,7 @@ async function snapshotDoesNotFit(): Promise<void> {
 function judgeEnd(member: ClusterMember, what: string): void {
   const last = member.lastLog(1);
   const { level, msg = "" } = parse(last);
-  const isClear = level === "error" && msg.includes(member.dataDir) && msg.includes("make room");
+  const isClear = level === "error" && msg.includes(member.dataDir) && msg.includes("free up disk space");
   verdicts.check(isClear, `${what}: the last line names the file and says what to do: ${msg || last}`);
   verdicts.check(member.exit === 1, `${what}: exit code ${String(member.exit)}`);
 }

@@ -183,12 +183,12 @@ async function refusals(world: World, seed: Pod): Promise<void> {
   const { signer } = operator;
   const sign = (change: PermitFields): string => signer.sign(operator.newPermit(seed, change));
   const forged = new PermitSigner().sign(operator.newPermit(seed));
-  await refused(seed, "a permit signed by another key", forged, 403, "signature is not the operator's");
+  await refused(seed, "a permit signed by another key", forged, 403, "invalid permit signature");
   const { payload, signature } = JSON.parse(sign({})) as { payload: string; signature: string };
   const changed = Buffer.from(Buffer.from(payload, "base64").toString().replace(seed.uid, "other")).toString("base64");
   await refused(seed, "a changed permit", JSON.stringify({ payload: changed, signature }), 403, "signature");
   await refused(seed, "what is no JSON", "{", 400, "not JSON");
-  await refused(seed, "64 KiB and more", " ".repeat(64 * 1024 + 1), 413, "at most 65536 bytes");
+  await refused(seed, "64 KiB and more", " ".repeat(64 * 1024 + 1), 413, "must not exceed 65536 bytes");
   await refused(seed, "a permit without mode", sign({ mode: undefined }), 400, "New, Join, Restore or Adopt");
   await refused(
     seed,
@@ -197,9 +197,9 @@ async function refusals(world: World, seed: Pod): Promise<void> {
     409,
     `belongs to ${cluster.clusterUid}`,
   );
-  await refused(seed, "another pod's permit", sign({ podName: "x-9" }), 409, "this is x-0");
+  await refused(seed, "another pod's permit", sign({ podName: "x-9" }), 409, "this is pod x-0");
   await refused(seed, "a permit for an earlier pod", sign({ podUid: "old" }), 409, "has UID x-0-uid-1");
-  await refused(seed, "a permit with another token", sign({ token: "t" }), 409, "it has to be the cluster's UID");
+  await refused(seed, "a permit with another token", sign({ token: "t" }), 409, "it must be the cluster's UID");
   const two = [
     { name: "x-0", peerUrls: [seed.server.peerUrl] },
     { name: "x-1", peerUrls: ["http://x-1:2380"] },
@@ -207,9 +207,9 @@ async function refusals(world: World, seed: Pod): Promise<void> {
   await refused(seed, "a New permit for two members", sign({ initialCluster: two }), 409, "is for one member");
   await refused(seed, "a Restore permit", sign({ mode: "Restore" }), 409, "holds no restored data");
   const old = { issuedAt: new Date(Date.now() - 16 * 60 * 1000).toISOString() };
-  await refused(seed, "a permit that somebody has kept", sign(old), 409, "it counts for 15 minutes");
+  await refused(seed, "a permit that somebody has kept", sign(old), 409, "is valid for 15 minutes");
   const alone = { mode: "Join", memberId: "1", etcdClusterId: "2" };
-  await refused(seed, "a Join permit that names nobody else", sign(alone), 409, "the members that run");
+  await refused(seed, "a Join permit that names nobody else", sign(alone), 409, "must list the running members");
   const get = await fetch(`${seed.server.listenPeerUrl}/kvorum/v1/permit`);
   verdicts.check(get.status === 405, `GET of the permit is refused (${String(get.status)})`);
 }
@@ -310,7 +310,7 @@ async function wipedDisk(world: World): Promise<void> {
   );
   const starting = await waitUntil("it says why", async () => {
     const now = await fresh.identity();
-    return (now.message ?? "").includes("start it as that one") ? now : undefined;
+    return (now.message ?? "").includes("start it with the ID that the cluster lists") ? now : undefined;
   });
   verdicts.check(starting.volume === "Granted", `and fails: ${starting.message ?? ""}`);
   const third = world.put(fresh.recreated({ uid: "x-2-uid-3" }));
@@ -346,9 +346,9 @@ async function lostLog(world: World): Promise<void> {
   );
   const owner = JSON.parse(readFileSync(join(pod.server.dataDir, "owner.json"), "utf8")) as { permit: PermitFields };
   await refused(pod, "the permit that it had", signer.sign(owner.permit), 409, "the permit has been used");
-  await refused(pod, "a New permit", signer.sign(operator.newPermit(pod)), 409, "would make a second cluster");
+  await refused(pod, "a New permit", signer.sign(operator.newPermit(pod)), 409, "would create a second cluster");
   const oldId = signer.sign(await operator.joinPermit(pod, old));
-  await refused(pod, "a Join permit under the old id", oldId, 409, "must not come back without it");
+  await refused(pod, "a Join permit under the old id", oldId, 409, "must not rejoin without its WAL");
   const elsewhere = signer.sign(await operator.joinPermit(pod, old + 1n, { etcdClusterId: "1" }));
   await refused(pod, "a Join permit for another cluster", elsewhere, 409, "is for another cluster");
   const id = await operator.startReplace(pod, old);
@@ -377,7 +377,7 @@ async function foreignVolume(world: World): Promise<void> {
       `${what} does not touch the volume: ${message}`,
     );
     const permit = new HandOperator(other === cases[1]?.[1] ? "other-uid" : "life-uid", () => []).newPermit(other);
-    await refused(other, "a permit there", world.operator.signer.sign(permit), 409, "nothing in it is touched");
+    await refused(other, "a permit there", world.operator.signer.sign(permit), 409, "the volume is left untouched");
     await other.server.stop();
     world.pods.delete("x-7");
     world.put(pod);
@@ -439,7 +439,7 @@ async function adopted(world: World): Promise<void> {
     const another = operator.signer.sign({ ...permit, memberId: "1" });
     await refused(pod, "an Adopt permit for another member", another, 409, "the permit is for member 1");
     const ofAnother = operator.signer.sign({ ...permit, formerClusterUid: "y" });
-    await refused(pod, "one for another EtcdCluster's", ofAnother, 409, "the permit is for one of y");
+    await refused(pod, "one for another EtcdCluster's", ofAnother, 409, "the permit is for a volume of cluster y");
     const { error } = await operator.offer(pod, permit);
     verdicts.check(error === "", `${pod.name} takes its Adopt permit ${error}`);
     await refused(pod, "a New permit beside it", operator.signer.sign(operator.newPermit(pod)), 409, "");
@@ -567,7 +567,7 @@ async function restore(world: World): Promise<void> {
   const waits = await pod.identity();
   verdicts.check(waits.volume === "Empty", `restored data wait: ${waits.message ?? ""}`);
   const founding = operator.signer.sign(operator.newPermit(pod));
-  await refused(pod, "a New permit on restored data", founding, 409, "which a New permit would throw away");
+  await refused(pod, "a New permit on restored data", founding, 409, "which a New permit would discard");
   const dying = pod.recreated({ killAt: "granted" });
   await pod.server.kill();
   await dying.start();
@@ -591,7 +591,7 @@ async function otherMembersLog(world: World): Promise<void> {
   await world.operator.offer(pod, world.operator.newPermit(pod, { mode: "Restore" }));
   const waits = await pod.reaches("Waiting");
   verdicts.check(
-    waits.volume === "Granted" && (waits.message ?? "").includes("the log in the volume is that of member"),
+    waits.volume === "Granted" && (waits.message ?? "").includes("the WAL in the volume belongs to member"),
     `data restored under another token are not started: ${waits.message ?? ""}`,
   );
 }

@@ -18,7 +18,7 @@ import type { ServerBinary } from "./server-binary.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** What a member logs when an exception has ended a request, a stream or a connection. */
-const BUG = "a bug has ended the work for a client";
+const BUG = "internal error while serving a client";
 /** What a server logs when clients may come; etcd's words. */
 const READY = "ready to serve client requests";
 const READY_TIMEOUT_MS = 120_000;

@@ -75,7 +75,7 @@ export class JwtSigner implements TokenSigner {
 
   async sign({ username, revision }: TokenClaims): Promise<string> {
     const { sign } = this.#keys;
-    if (!sign) throw new TokenKeyError("without a private key tokens can be checked and not made");
+    if (!sign) throw new TokenKeyError("cannot sign tokens without a private key; set priv-key in --auth-token");
     return new SignJWT({ username, revision })
       .setProtectedHeader({ alg: this.#method, typ: "JWT" })
       .setExpirationTime(Math.floor((this.#clock.unixMs() + this.#ttlMs) / 1000))
@@ -132,18 +132,18 @@ function readKeys({ signMethod, publicKeyFile, privateKeyFile }: SignedTokenOpti
   const secret = privateKeyFile === undefined ? undefined : readKeyFile(privateKeyFile);
   if (kind === "secret") {
     if (!secret || secret.length === 0)
-      throw new TokenKeyError(`priv-key has to name a file with the secret of ${signMethod}`);
+      throw new TokenKeyError(`priv-key must name a file that holds the secret for ${signMethod}`);
     return { sign: secret, verify: secret };
   }
   const sign = secret && parseKey(() => createPrivateKey(secret), privateKeyFile, kind);
   const pem = publicKeyFile === undefined ? undefined : readKeyFile(publicKeyFile);
   const verify = pem && parseKey(() => createPublicKey(pem), publicKeyFile, kind);
   if (!sign) {
-    if (!verify) throw new TokenKeyError(`${signMethod} needs a key: name its file with priv-key or pub-key`);
+    if (!verify) throw new TokenKeyError(`${signMethod} needs a key: set priv-key or pub-key to a key file`);
     return { sign, verify };
   }
   const own = createPublicKey(sign);
-  if (verify && !verify.equals(own)) throw new TokenKeyError("pub-key and priv-key do not belong together");
+  if (verify && !verify.equals(own)) throw new TokenKeyError("pub-key and priv-key are not a key pair");
   return { sign, verify: own };
 }
 
@@ -152,7 +152,7 @@ function kindOf(method: string): KeyKind {
     if (methods.some((known) => known === method)) return kind as KeyKind;
   }
   const all = Object.values(METHODS).flat().join(", ");
-  throw new TokenKeyError(`sign-method is ${JSON.stringify(method)}: it has to be one of ${all}`);
+  throw new TokenKeyError(`sign-method is ${JSON.stringify(method)}: it must be one of ${all}`);
 }
 
 function readKeyFile(path: string): Buffer {
@@ -168,12 +168,12 @@ function parseKey(parse: () => KeyObject, path: string | undefined, kind: KeyKin
   try {
     key = parse();
   } catch (error) {
-    throw new TokenKeyError(`the file ${String(path)} holds no PEM key that can be used without a password`, {
+    throw new TokenKeyError(`the file ${String(path)} contains no unencrypted PEM key`, {
       cause: error,
     });
   }
   if (key.asymmetricKeyType === kind) return key;
   throw new TokenKeyError(
-    `the key in ${String(path)} is of type ${String(key.asymmetricKeyType)}, and ${kind} is needed`,
+    `the key in ${String(path)} is of type ${String(key.asymmetricKeyType)}, but ${kind} is required`,
   );
 }

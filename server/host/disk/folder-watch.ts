@@ -16,8 +16,8 @@ export async function watchFolders(folders: readonly string[], logger: Logger, e
       const found = await identityOf(folder);
       if (found === "unknown" || found === known[at]) continue;
       logger.error(
-        "the data dir was removed or replaced while this member runs: all that it writes is lost when it ends. " +
-          'Save it now with "etcdctl snapshot save", then begin this member anew',
+        "the data directory was removed or replaced while this member is running, so its writes will be lost " +
+          'when it exits. Run "etcdctl snapshot save" now, then re-create this member',
         { folder },
       );
     }

@@ -47,7 +47,7 @@ export const nodeDisk: Disk = {
   },
   async makeFolder(folder) {
     try {
-      await call("make folder", folder, (done) => fs.mkdir(folder, { recursive: true, mode: FOLDER_MODE }, done));
+      await call("create directory", folder, (done) => fs.mkdir(folder, { recursive: true, mode: FOLDER_MODE }, done));
     } catch (error) {
       throw await whyNoFolder(folder, error);
     }
@@ -59,11 +59,11 @@ export const nodeDisk: Disk = {
     await call("remove", file, (done) => fs.rm(file, { recursive: true, force: true }, done));
   },
   async syncFolder(folder) {
-    const descriptor = await call<number>("open folder", folder, (done) => fs.open(folder, O_RDONLY, done));
+    const descriptor = await call<number>("open directory", folder, (done) => fs.open(folder, O_RDONLY, done));
     try {
-      await call("sync folder", folder, (done) => fs.fsync(descriptor, done));
+      await call("sync directory", folder, (done) => fs.fsync(descriptor, done));
     } finally {
-      await call("close folder", folder, (done) => fs.close(descriptor, done));
+      await call("close directory", folder, (done) => fs.close(descriptor, done));
     }
   },
   lock: (file) => holdProcessLock(path.resolve(file)),
@@ -78,8 +78,8 @@ async function whyNoFolder(folder: string, error: unknown): Promise<unknown> {
   if (parent !== folder && !fs.existsSync(parent)) return whyNoFolder(parent, error);
   const target = await fs.promises.readlink(folder).catch(() => undefined);
   if (target !== undefined)
-    return new DiskError("make folder", folder, `it is a link to ${target}, which is not there`);
-  return call("make folder", folder, (done) => fs.mkdir(folder, { mode: FOLDER_MODE }, done)).then(
+    return new DiskError("create directory", folder, `it is a symbolic link to ${target}, which does not exist`);
+  return call("create directory", folder, (done) => fs.mkdir(folder, { mode: FOLDER_MODE }, done)).then(
     () => error,
     (reason: unknown) => reason,
   );

@@ -119,7 +119,7 @@ export async function releaseReservedSpace(disk: Disk, folders: readonly string[
 }
 
 function warnOfFullDisk(logger: Logger, files: readonly string[]): void {
-  const message = "the disk is full: the log and the store live on the room that was kept for them; make room on it";
+  const message = "the disk is full: the WAL and the store are using their reserved space; free up disk space";
   logger.warn(message, { files, "spare-bytes": RESERVED_BYTES });
 }
 
@@ -148,7 +148,7 @@ function yieldingFile(file: DiskFile): DiskFile {
 
 /** The failure of somebody who leaves the last room to others. */
 export function noRoom(): Error {
-  return Object.assign(new Error("there is hardly any room left"), { code: "ENOSPC" });
+  return Object.assign(new Error("not enough free disk space"), { code: "ENOSPC" });
 }
 
 function sparedFile(file: DiskFile, spare: Pick<ReservedSpace, "release">): DiskFile {

@@ -15,7 +15,7 @@ const DAMAGE = /Corruption: |IO error: .*: (No such file|Invalid argument)/;
 export async function checkFiles(folder: string): Promise<void> {
   const names: readonly string[] = await fs.readdir(folder).catch(() => []);
   if (!names.includes("CURRENT") && names.some((name) => /^\d+\.(ldb|log)$/.test(name))) {
-    throw new DiskError("open", folder, new Error(`its file CURRENT is missing: ${DAMAGE_ADVICE}`));
+    throw new DiskError("open", folder, new Error(`the CURRENT file is missing: ${DAMAGE_ADVICE}`));
   }
   for (const name of names.filter((each) => each.endsWith(".log"))) {
     const file = path.join(folder, name);
@@ -23,7 +23,7 @@ export async function checkFiles(folder: string): Promise<void> {
       throw new DiskError("read", file, error);
     });
     if (gapAt === undefined) continue;
-    throw new DiskError("open", file, new Error(`it is damaged at offset ${String(gapAt)}: ${DAMAGE_ADVICE}`));
+    throw new DiskError("open", file, new Error(`the file is corrupt at offset ${String(gapAt)}: ${DAMAGE_ADVICE}`));
   }
 }
 

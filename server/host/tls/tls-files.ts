@@ -87,7 +87,10 @@ export function clientTls(
 ): TlsConnect {
   const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = files;
   if ((clientCertFile === undefined) !== (clientKeyFile === undefined))
-    throw new TlsFileError(clientCertFile ?? clientKeyFile ?? "", "a client certificate and its key belong together");
+    throw new TlsFileError(
+      clientCertFile ?? clientKeyFile ?? "",
+      "a client certificate and its key must be given together",
+    );
   const own =
     clientCertFile === undefined ? { certFile, keyFile } : { certFile: clientCertFile, keyFile: clientKeyFile };
   const material = new FreshMaterial({ ...own, caFile: trustedCaFile, protocol: files }, logger);

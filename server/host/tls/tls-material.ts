@@ -110,7 +110,7 @@ export class FreshMaterial {
       this.#current = readMaterial(this.#files);
       this.#context = undefined;
     } catch (error) {
-      this.#logger.warn("failed to read certificate files again", { error: (error as Error).message });
+      this.#logger.warn("failed to reload certificate files", { error: (error as Error).message });
     }
   }
 }
@@ -153,12 +153,12 @@ function protocolOptions({
 
 function readPair(certFile: string | undefined, keyFile: string | undefined): Omit<SecureContextOptions, "ca"> {
   if (certFile === undefined || keyFile === undefined)
-    throw new TlsFileError(certFile ?? keyFile ?? "", "a certificate and its key belong together");
+    throw new TlsFileError(certFile ?? keyFile ?? "", "a certificate and its key must be given together");
   const cert = readFile(certFile, "certificate");
   const key = readFile(keyFile, "key");
   const certificate = parseCertificate(cert, certFile);
   if (!certificate.checkPrivateKey(parseKey(key, keyFile)))
-    throw new TlsFileError(keyFile, `the key does not belong to the certificate in ${certFile}`);
+    throw new TlsFileError(keyFile, `the key does not match the certificate in ${certFile}`);
   try {
     createSecureContext({ ...protocolOptions({}), cert, key });
   } catch (error) {
@@ -170,7 +170,7 @@ function readPair(certFile: string | undefined, keyFile: string | undefined): Om
 /** Each certificate of the file by itself, since OpenSSL would pass over what it cannot read. */
 function readAuthorities(path: string): string[] {
   const blocks = pemCertificates(readFile(path, "CA").toString("latin1"));
-  if (blocks.length === 0) throw new TlsFileError(path, "the CA file holds no PEM certificate");
+  if (blocks.length === 0) throw new TlsFileError(path, "the CA file contains no PEM certificate");
   for (const block of blocks) parseCertificate(Buffer.from(block), path);
   return blocks;
 }
@@ -187,7 +187,7 @@ function parseCertificate(pem: Buffer, path: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    throw new TlsFileError(path, "the file holds no PEM certificate", error);
+    throw new TlsFileError(path, "the file contains no PEM certificate", error);
   }
 }
 
@@ -195,6 +195,6 @@ function parseKey(pem: Buffer, path: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (error) {
-    throw new TlsFileError(path, "the file holds no PEM private key that can be used without a password", error);
+    throw new TlsFileError(path, "the file contains no unencrypted PEM private key", error);
   }
 }

@@ -51,11 +51,11 @@ function extentAt(bytes: Uint8Array, offset: number): { readonly start: number; 
   const first = bytes[offset + 1] ?? 0;
   // OpenSSL reads BER, too, and would find other elements than are found here.
   if (first === 0x80 || ((bytes[offset] ?? 0) & 0x1f) === 0x1f)
-    throw new Error("an element has no length, or a long tag");
+    throw new Error("a DER element has no length or an unsupported multi-byte tag");
   const lengthBytes = first < 0x80 ? 0 : first - 0x80;
   const start = offset + 2 + lengthBytes;
   const length =
     lengthBytes === 0 ? first : bytes.subarray(offset + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
-  if (start + length > bytes.length) throw new Error("the list of elements is cut short");
+  if (start + length > bytes.length) throw new Error("the DER data is truncated");
   return { start, end: start + length };
 }

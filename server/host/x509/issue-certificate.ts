@@ -127,7 +127,7 @@ async function signerOf({ certificate, key }: IssuedCertificate): Promise<Signer
   const issuer = new X509Certificate(certificate);
   const { subjectName: subject, publicKey } = issuer;
   const algorithm = signingAlgorithm(key);
-  if (!algorithm) throw new TypeError("the key of the authority is of a kind that nobody signs certificates with");
+  if (!algorithm) throw new TypeError("the CA key is of a type that cannot sign certificates");
   // Keys come in several forms; this is the one that Web Crypto takes.
   const pkcs8 = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
   const signingKey = await crypto.subtle.importKey("pkcs8", pkcs8, algorithm, false, ["sign"]);

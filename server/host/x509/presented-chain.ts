@@ -33,10 +33,10 @@ const MAX_EXPONENT_BYTES = 4;
 export function readPresentedChain(chain: readonly Buffer[]): readonly Certificate[] {
   if (isTooMuch(chain.slice(1)))
     throw new Error(
-      "tls: too much follows the other side's own certificate: its file should hold only that and its issuers",
+      "tls: the remote certificate chain is too large; its file should contain only the certificate and its issuers",
     );
   if (chain[0] && countElements(chain[0]) > MAX_OWN_ELEMENTS)
-    throw new Error("tls: the other side's certificate has too many names or extensions");
+    throw new Error("tls: the remote certificate has too many names or extensions");
   try {
     return chain.map(readOne);
   } catch (error) {

@@ -20,7 +20,7 @@ export class RevocationList {
     try {
       this.#refresh();
     } catch (error) {
-      return `cannot read the list of revoked certificates ${this.#path}: ${(error as Error).message}`;
+      return `cannot read the certificate revocation list ${this.#path}: ${(error as Error).message}`;
     }
     const revoked = serials.map(plainSerial).find((serial) => this.#serials.has(serial));
     return revoked === undefined ? undefined : `transport: certificate serial ${revoked} revoked`;

@@ -7,11 +7,11 @@ import { derElements, type DerElement } from "./der.ts";
 export function revokedSerials(der: Uint8Array): readonly string[] {
   const [list] = derElements(der);
   const [toBeSigned] = list?.tag === SEQUENCE ? derElements(list.content) : [];
-  if (toBeSigned?.tag !== SEQUENCE) throw new Error("it is no list of revoked certificates in DER");
+  if (toBeSigned?.tag !== SEQUENCE) throw new Error("not a DER-encoded certificate revocation list");
   const fields = derElements(toBeSigned.content);
   // Algorithm and issuer are sequences too, and the only ones before the times.
   const firstTime = fields.findIndex(({ tag }) => TIMES.has(tag));
-  if (firstTime < 0) throw new Error("it is no list of revoked certificates: it says no time");
+  if (firstTime < 0) throw new Error("not a certificate revocation list: it has no update time");
   const revoked = fields.slice(firstTime).find(({ tag }) => tag === SEQUENCE);
   return revoked ? derElements(revoked.content).map(serialOf) : [];
 }
@@ -23,6 +23,6 @@ const TIMES: ReadonlySet<number> = new Set([0x17, 0x18]);
 
 function serialOf(entry: DerElement): string {
   const [serial] = entry.tag === SEQUENCE ? derElements(entry.content) : [];
-  if (serial?.tag !== INTEGER) throw new Error("an entry of the list has no serial number");
+  if (serial?.tag !== INTEGER) throw new Error("a revocation list entry has no serial number");
   return Buffer.from(serial.content).toString("hex");
 }

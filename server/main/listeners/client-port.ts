@@ -95,7 +95,9 @@ export class ClientPort {
     this.accounts = clientAccounts(logger);
     const { clientConnections } = fileShares(openFilesMax());
     this.#share = new ConnectionShare(clientConnections, () => {
-      logger.warn("too many connections of clients; new ones are refused", { limit: clientConnections });
+      logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
+        limit: clientConnections,
+      });
     });
   }
 

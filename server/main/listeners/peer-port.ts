@@ -50,7 +50,7 @@ export class PeerPort {
     watchDeadlines(this.#server);
     const { peerConnections } = fileShares(openFilesMax());
     const onFull = (): void => {
-      const advice = "too many connections to the peer port; those that are not known to be members' are closed";
+      const advice = "too many connections to the peer port; closing those that are not from known members";
       logger.warn(advice, { limit: peerConnections });
     };
     this.#share = new ConnectionShare(peerConnections, onFull, { prefersTrusted: true });

@@ -60,14 +60,14 @@ export function memberAnswer(endpoints: MemberEndpoints): SmallAnswer {
         return {
           status: 503,
           headers: { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" },
-          body: `no member runs here: ${endpoints.identity().message ?? "it is starting"}\n`,
+          body: `no member is running here: ${endpoints.identity().message ?? "the member is starting"}\n`,
         };
     }
   };
 }
 
 async function takePermit({ isSigned, offer }: MemberEndpoints, { body }: SmallRequest): Promise<SmallResponse> {
-  if (body === undefined) return refuse(413, `a permit has at most ${String(MAX_SMALL_BYTES)} bytes`);
+  if (body === undefined) return refuse(413, `a permit must not exceed ${String(MAX_SMALL_BYTES)} bytes`);
   const permit = readPermit(body, isSigned);
   if ("refusal" in permit) return refuse(permit.status, permit.refusal);
   const refusal = await offer(permit.permit);
@@ -83,7 +83,7 @@ function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): ReadPe
     if (!isSigned(signed)) {
       return {
         status: 403,
-        refusal: "the signature is not the operator's: it does not fit --permit-public-key and the payload",
+        refusal: "invalid permit signature: it does not match the payload and --permit-public-key",
       };
     }
     return { permit: parsePermit(Buffer.from(signed.payload).toString("utf8")) };
@@ -95,7 +95,7 @@ function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): ReadPe
 
 function refusalOfMethod({ method }: SmallRequest, wanted: string): SmallResponse | undefined {
   if (method === wanted) return undefined;
-  const refusal = refuse(405, `${method} is not served here: use ${wanted}`);
+  const refusal = refuse(405, `method ${method} is not allowed: use ${wanted}`);
   return { ...refusal, headers: { ...refusal.headers, Allow: wanted } };
 }
 

@@ -90,7 +90,7 @@ export class MemberRun {
     if (!(await nodeDisk.exists(folder.root))) await makeDurableFolder(nodeDisk, folder.root);
     // Held until the process ends: nobody else may start here while this one waits.
     const lock = await lockFolder(folder.root, options.logger);
-    if (await finishReplacement(nodeDisk, folder)) options.logger.info("went on to put restored data in their place");
+    if (await finishReplacement(nodeDisk, folder)) options.logger.info("finished an interrupted in-place restore");
     return new MemberRun(options, folder, lock, await readVolume(nodeDisk, folder));
   }
 
@@ -115,13 +115,15 @@ export class MemberRun {
     if (standing.kind !== "waiting") {
       // Whoever did not hear the answer may ask again.
       const isSame = standing.kind === "starting" && isSamePermit(permit, standing.owner.permit);
-      return isSame ? undefined : "the member is starting with another permit: wait until it runs or waits again";
+      return isSame
+        ? undefined
+        : "the member is starting with another permit; retry once it is running or waiting again";
     }
     const owner = this.#ownerWith(permit);
     const startConfig = memberStartConfig(config, owner);
-    if (!startConfig.ok) return `the permit's initialCluster cannot be used: ${startConfig.reason}`;
+    if (!startConfig.ok) return `the permit's initialCluster is invalid: ${startConfig.reason}`;
     // At once, so that no second permit is taken while this one is written down.
-    this.#standing = { kind: "starting", owner, message: `has a ${permit.mode} permit and starts` };
+    this.#standing = { kind: "starting", owner, message: `starting with a ${permit.mode} permit` };
     this.#options.onStep("permit-accepted");
     if (isPrepared(taker, this.#contents)) await this.#replaceData();
     await this.#own(owner);
@@ -165,7 +167,7 @@ export class MemberRun {
     const keepsFormer = owner.kind === "unreadable" || (owner.kind === "present" && owner.content.state === "started");
     await replaceData(nodeDisk, this.#folder, { keepsFormer });
     this.#contents = await readVolume(nodeDisk, this.#folder);
-    this.#options.logger.info("put restored data in the place of the former ones");
+    this.#options.logger.info("replaced the member's data with the restored data");
     this.#options.onStep("replaced");
   }
 
@@ -189,7 +191,7 @@ export class MemberRun {
     for (;;) {
       const outcome = await this.#attempt(owner);
       if (!(outcome instanceof BootstrapError)) return this.#serve(outcome);
-      this.#options.logger.warn("the member could not be started", { error: outcome.message });
+      this.#options.logger.warn("failed to start the member", { error: outcome.message });
       const isOver = outcome instanceof WrongMemberError || nodeClock.monotonicMs() >= deadlineMs;
       if (isOver) return this.#giveUp(owner, outcome);
       this.#standing = { kind: "starting", owner, message: outcome.message };
@@ -238,8 +240,9 @@ export class MemberRun {
     const expected = memberOf(owner);
     if (!isSameMember(member, expected)) {
       throw new WrongMemberError(
-        `the log in the volume is that of member ${hexId(member.selfId)} of cluster ${hexId(member.clusterId)}, ` +
-          `and should be that of ${hexId(expected.selfId)} of ${hexId(expected.clusterId)}`,
+        `the WAL in the volume belongs to member ${hexId(member.selfId)} of cluster ` +
+          `${hexId(member.clusterId)}, but member ${hexId(expected.selfId)} of cluster ` +
+          `${hexId(expected.clusterId)} was expected`,
       );
     }
     this.#contents = { ...this.#contents, data: "whole" };
@@ -250,7 +253,7 @@ export class MemberRun {
       await this.#own(started);
       this.#options.onStep("started");
     }
-    this.#standing = { kind: "starting", owner: started, message: "waits until the cluster knows this member" };
+    this.#standing = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
   }
 
   /** Serves clients as soon as the cluster knows this member. */
@@ -275,7 +278,7 @@ export class MemberRun {
     await node.published;
     if (this.#isStopping) return;
     if (await discardReplaced(nodeDisk, this.#folder)) {
-      logger.info("removed what a restore in place has left in the volume");
+      logger.info("removed files left in the volume by an in-place restore");
     }
   }
 
@@ -299,14 +302,14 @@ export class MemberRun {
   #giveUp(owner: OwnerFile, failure: BootstrapError): void {
     const { message } = failure;
     if (owner.state === "granted") {
-      const waits = `the ${owner.permit.mode} permit has not led to a start, it waits for a new one`;
+      const waits = `waiting for a new permit, because the member failed to start with its ${owner.permit.mode} permit`;
       this.#wait("Granted", `${waits}: ${message}`, memberOf(owner));
     } else if (failure instanceof WrongMemberError) {
-      this.#wait("Foreign", `${message}: nothing in it is touched`, owner.member);
+      this.#wait("Foreign", `${message}; the volume is left untouched`, owner.member);
     } else {
       // There is a log, but nothing has ever been written into it.
       this.#contents = { ...this.#contents, data: "partial" };
-      this.#wait("Lost", `the log is empty, and the cluster does not help: ${message}`, owner.member);
+      this.#wait("Lost", `the WAL is empty, and the member cannot rejoin the cluster: ${message}`, owner.member);
     }
   }
 
@@ -322,7 +325,7 @@ export class MemberRun {
     this.#node = undefined;
     this.#wait(
       "Owned",
-      `member ${hexId(member.selfId)} was removed from the cluster: delete the volume's claim, then the pod`,
+      `member ${hexId(member.selfId)} was removed from the cluster: delete its PersistentVolumeClaim, then the pod`,
       member,
     );
     this.#options.clientHttp.stopGateway();
@@ -337,7 +340,7 @@ export class MemberRun {
   }
 
   #tellWaiting({ volume, message }: { readonly volume: VolumeState; readonly message: string }): void {
-    this.#options.logger.info("the member waits", { volume, reason: message });
+    this.#options.logger.info("the member is waiting", { volume, reason: message });
   }
 }
 

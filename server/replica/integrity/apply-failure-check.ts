@@ -59,7 +59,7 @@ export class ApplyFailureCheck {
   async passOver(index: Index, cause: unknown): Promise<void> {
     const { selfId, logger } = this.#options;
     this.#failing = index;
-    logger.error("an entry of the log cannot be worked out: the other members are asked what became of it there", {
+    logger.error("failed to apply a log entry; asking the other members for their result", {
       "local-member-id": hexId(selfId),
       index,
       error: cause instanceof Error ? (cause.stack ?? cause.message) : String(cause),
@@ -68,8 +68,8 @@ export class ApplyFailureCheck {
     this.#failing = undefined;
     if (verdict === "failed") return;
     throw new DivergenceError(
-      `the other members have applied entry ${String(index)}, which this one cannot work out; nothing of it was written ` +
-        "here. Start the member again; if it ends here again, replace it",
+      `the other members applied entry ${String(index)}, but this member failed to apply it and wrote none ` +
+        "of it. Restart the member. If it exits at this entry again, replace it",
       { cause },
     );
   }
@@ -84,7 +84,8 @@ export class ApplyFailureCheck {
     replica.machine.failedEntries.diverged(index);
     await flusher.flush();
     throw new DivergenceError(
-      `most members could not work out entry ${String(index)}, and this one has applied it: its data is another; replace it`,
+      `a majority of members failed to apply entry ${String(index)}, but this member applied it, so its data ` +
+        "has diverged; replace this member",
     );
   }
 

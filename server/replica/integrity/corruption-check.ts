@@ -95,7 +95,7 @@ export class CorruptionCheck {
       const peers = differing.map(({ member }) => hexId(member.id)).join(", ");
       throw new CorruptionError(
         `found data inconsistency with peers: at revision ${String(own.revision)} this member's hash is ` +
-          `${String(own.hash)}, that of ${peers} is another; replace the member whose data is wrong`,
+          `${String(own.hash)}, which differs from that of ${peers}; replace the member whose data is wrong`,
       );
     }
     logger.info("initial corruption checking passed; no corruption", { asked: answers.length });
@@ -154,11 +154,15 @@ export class CorruptionCheck {
     const { leadership, logger, propose } = this.#options;
     // The answers were compared with the data of a leader; who leads now will ask for itself.
     if (!leadership.isInOffice) return;
-    logger.error("found data that differs between members: the CORRUPT alarm is raised, keys are served no more", {
-      "corrupt-member-id": memberID === NO_NODE ? "unknown" : hexId(memberID),
-      revision,
-      "leader-hash": hash,
-    });
+    logger.error(
+      "data differs between members; raising the CORRUPT alarm, which blocks key requests. Replace the corrupt " +
+        "member, then disarm the alarm",
+      {
+        "corrupt-member-id": memberID === NO_NODE ? "unknown" : hexId(memberID),
+        revision,
+        "leader-hash": hash,
+      },
+    );
     await propose(
       { alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT } },
       undefined,
@@ -180,7 +184,10 @@ export class CorruptionCheck {
           return { member, answer: await calls.hashKv(member.peerUrls, revision, HASH_TIMEOUT_MS) };
         } catch (error) {
           const reason = error instanceof DomainError ? error.fault : String(error);
-          logger.warn("peer has nothing to compare", { "remote-peer-id": hexId(member.id), reason });
+          logger.warn("failed to get a peer's hash for the corruption check", {
+            "remote-peer-id": hexId(member.id),
+            reason,
+          });
           return undefined;
         }
       }),

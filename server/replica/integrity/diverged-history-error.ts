@@ -9,9 +9,9 @@ export class DivergedHistoryError extends ExplainedError {
 
   constructor() {
     super(
-      "this member's data dir began with other data than the other members': with another snapshot, with one restored with " +
-        "other options, or with none. Restore the same snapshot with the same options on each member; if the others have taken " +
-        "writes since, remove this one and add it again with an empty data dir",
+      "this member started from different initial data than the other members: a different snapshot, different " +
+        "restore options, or no snapshot. Restore the same snapshot with the same options on each member. If the " +
+        "others have accepted writes since, remove this member and add it again with an empty data directory",
     );
   }
 }

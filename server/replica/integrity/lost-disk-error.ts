@@ -9,10 +9,11 @@ export class LostDiskError extends ExplainedError {
 
   constructor(advice: string) {
     super(
-      "this member was started on an empty data dir with the flags of a new cluster, but its peers know it with another disk, and their " +
-        "cluster works without it, and without what this member has taken since: keep a copy of the data dir if anybody needs that. Then " +
-        "empty it and start the member with --initial-cluster-state=existing, or remove it from the cluster and add it again " +
-        `("etcdctl member remove", "etcdctl member add"); ${advice}`,
+      "this member was started as part of a new cluster with an empty data directory, but its peers know it " +
+        "with a different disk. Their cluster is running without this member and lacks any writes that it has " +
+        "accepted since. Back up the data directory if you need those writes. Then empty it and start the member " +
+        'with --initial-cluster-state=existing, or remove the member and add it again ("etcdctl member remove", ' +
+        `"etcdctl member add"); ${advice}`,
     );
   }
 }

@@ -70,7 +70,7 @@ export class SnapshotInstaller {
       await disk.remove(fresh);
       if (error instanceof DiskError && error.isFull) {
         const advice =
-          "there is no room for the leader's database: this member stays behind until you make room on its disk";
+          "not enough disk space for the leader's snapshot; this member cannot catch up until you free up disk space";
         logger.error(advice, { folder: folder.root, error: error.message });
       }
       throw error;

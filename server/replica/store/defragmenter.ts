@@ -53,7 +53,7 @@ export class Defragmenter {
       if (this.#flusher.isStopped) throw new DomainError("stopped", { cause: error });
       // The store has seen to it that it can go on: only the caller did not get what it wanted.
       if (!(error instanceof DiskError && error.isFull)) throw error;
-      this.#logger.error("defragmenting has failed", { error: error.message });
+      this.#logger.error("failed to defragment", { error: error.message });
       throw new DomainError("no-space", { cause: error });
     });
     machine.defragment();

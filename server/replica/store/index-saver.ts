@@ -120,7 +120,7 @@ export class IndexSaver {
     if (isAdded) return "added";
     await store.write([...stalePages(head, before)], { sync: true });
     const took = `${(clock.monotonicMs() - startMs).toFixed(1)}ms`;
-    logger.info("saved the index of keys", { revision, pages, took });
+    logger.info("saved the key index", { revision, pages, took });
     return "saved";
   }
 }

@@ -43,7 +43,7 @@ test("a flag that was left in place removes no member that has joined since, eve
   await force();
   const driver = new MembershipDriver(cluster);
   await driver.promote(await driver.addLearner());
-  await expect(force()).rejects.toThrow("was given at the last start, too");
+  await expect(force()).rejects.toThrow("was also set at the last start");
   await cluster.start();
   expect(await driver.list()).toHaveLength(2);
   // After a start without it the flag is a decision again, and repeating it harms nobody while the member is alone.

@@ -89,7 +89,7 @@ test.each<[string, Restore, Restore]>([
   odd.start();
   await odd.ended();
   expect(odd.exit).toBe(1);
-  expect(odd.lastLog()).toContain("began with other data");
+  expect(odd.lastLog()).toContain("started from different initial data");
   expect(new Set(await hashes(members)).size).toBe(1);
 });
 

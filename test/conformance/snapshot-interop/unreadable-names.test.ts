@@ -54,7 +54,7 @@ const ALL = { keys: 1n, users: ["a", FE, FF], roles: [FD], granted: [FD] };
 
 function warningsOf({ logPath }: ClusterMember): unknown[] {
   const lines = readFileSync(logPath, "utf8").split("\n");
-  return lines.filter((line) => line.includes("not UTF-8")).map((line): unknown => JSON.parse(line));
+  return lines.filter((line) => line.includes("not valid UTF-8")).map((line): unknown => JSON.parse(line));
 }
 
 const WARNING = { level: "warn", users: [FE, FF], roles: [FD] };

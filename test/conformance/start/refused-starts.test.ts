@@ -25,7 +25,7 @@ test.each([
     "joining a cluster of which no member is named",
     [...ANY_PORTS, "--initial-cluster-state=existing"],
     1,
-    /names nobody but this member/,
+    /lists only this member/,
   ],
   ["a name that the cluster does not have", [...ANY_PORTS, "--name=other"], 1, /other/],
   [
@@ -43,7 +43,7 @@ test.each([
     "a discovery service that speaks another protocol",
     [...ANY_PORTS, "--initial-cluster=", "--discovery=ftp://127.0.0.1:1/token"],
     1,
-    /invalid URL .*ftp:.*--discovery has to begin with http/,
+    /invalid URL .*ftp:.*--discovery must begin with http/,
   ],
 ])("%s ends the start with one line that says so", async (_, flags, status, line) => {
   const folder = tempFolder();
@@ -93,7 +93,7 @@ test("the log of an etcd that runs is refused, and stays as it is", async () => 
   for (const dataDir of [join(folder, "new"), empty]) {
     const ended = startToEnd(dataDir, ...ANY_PORTS, `--wal-dir=${wal}`);
     expect(ended.status).toBe(1);
-    expect(ended.last).toContain("is etcd's");
+    expect(ended.last).toContain("belongs to etcd");
   }
   expect(readdirSync(wal)).toEqual(before);
   expect(readdirSync(empty)).toEqual([]);

@@ -48,9 +48,9 @@ test("a member that is alone with it ends and has written nothing of it, and the
   await waitUntil("the key is written", () => client.put("poison", "1").catch(() => undefined), { timeoutMs: 60_000 });
   const odd = cluster.member(1);
   await odd.ended();
-  expect(odd.lastLog()).toMatch(/the other members have applied entry \d+, which this one cannot work out/);
+  expect(odd.lastLog()).toMatch(/the other members applied entry \d+, but this member failed to apply it/);
   await waitUntil("the others go on", () => client.put("b", "2").catch(() => undefined));
   odd.start();
   await odd.ended();
-  expect(odd.lastLog()).toMatch(/the other members have applied entry \d+/);
+  expect(odd.lastLog()).toMatch(/the other members applied entry \d+/);
 });

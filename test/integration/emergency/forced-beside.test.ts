@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
-const REFUTED = "a peer takes this member for a removed one, and the majority does not";
+const REFUTED = "a peer reports this member as removed, but the majority does not";
 
 test("--force-new-cluster is refused on a former leader whose log is longer, and older, than a running member's", async () => {
   const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
@@ -18,7 +18,7 @@ test("--force-new-cluster is refused on a former leader whose log is longer, and
   await expect.poll(() => holder.client.put("acknowledged", "")).toBeDefined();
   await lost.kill();
   former.start("--force-new-cluster");
-  await expect(former.ready()).rejects.toThrow("give the flag to that member instead");
+  await expect(former.ready()).rejects.toThrow("use the flag on that member instead");
 });
 
 test("--force-new-cluster is refused beside a majority; one that was out of reach can be restarted one by one, and after it in a blackout", async () => {

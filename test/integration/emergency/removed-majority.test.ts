@@ -42,7 +42,7 @@ test("two of three that ended as removed and start first after a blackout elect 
 
   await kill(cluster.members);
   start(removed);
-  await Promise.all(removed.map((member) => member.logged("and waits for them", 20_000)));
+  await Promise.all(removed.map((member) => member.logged("until they are reachable again", 20_000)));
   for (const { client } of removed) await expect(client.put("a second history", "", 2000)).rejects.toThrow();
   await cluster.start();
   await endAsRemoved(removed);

@@ -91,7 +91,7 @@ test("the commands say it in one line, with exit code 1", () => {
     expect({ status, stdout, errors }).toEqual({
       status: 1,
       stdout: "",
-      errors: [expect.stringMatching(/^Error: .*cut short/)],
+      errors: [expect.stringMatching(/^Error: .*is truncated/)],
     });
   }
   expect(readdirSync(folder)).toEqual(["damaged.db"]);

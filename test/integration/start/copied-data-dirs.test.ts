@@ -49,12 +49,12 @@ test("a member on an older copy of its data dir does not help to outvote what it
   late.start();
   await late.logged("serving peer traffic");
   copied.start("--force-new-cluster");
-  await expect(copied.ready()).rejects.toThrow("give the flag to that member instead");
+  await expect(copied.ready()).rejects.toThrow("use the flag on that member instead");
   copied.start();
-  await copied.logged("data dir is an older copy");
+  await copied.logged("data directory is an older copy");
   await expect(late.ready(3000)).rejects.toThrow("not within");
   await cluster.start();
-  await copied.logged("votes as any other again");
+  await copied.logged("votes normally again");
   for (const { client } of cluster.members)
     expect((await client.range({ key: Buffer.from("acknowledged") }, 10_000)).count).toBe(1n);
 });
@@ -75,7 +75,7 @@ test("a copy does not wait for a voter that has been removed since", async () =>
 
   putBack(backup, copied);
   for (const member of [holder, copied]) member.start();
-  await copied.logged("votes as any other again");
+  await copied.logged("votes normally again");
   await copied.ready();
   expect((await copied.client.range({ key: Buffer.from("acknowledged") })).count).toBe(1n);
 });
@@ -107,8 +107,8 @@ test("a copy that runs beside the original is not heard", async () => {
   const twin = (await created(1)).member(0);
   await copy(original, twin.dataDir);
   twin.start();
-  await twin.logged("its data dir is a copy");
-  await leader.logged("somebody runs a copy");
+  await twin.logged("its data directory is a copy");
+  await leader.logged("a copy of its data directory is in use");
   await expect.poll(() => leader.client.put("with the original", "")).toBeDefined();
   original.signal("SIGSTOP");
   await expect(leader.client.put("with the copy", "", 1000)).rejects.toThrow();

@@ -60,16 +60,16 @@ test("what does not fit together in a data dir ends the start, stays as it is, a
     };
   };
   const rows: readonly (readonly [what: string, change: () => () => void, flags: readonly string[], line: RegExp])[] = [
-    ["the flag is missing", () => () => {}, [], /has lost its log.*start with --wal-dir=.*a-wal/],
-    ["the log's volume is missing", () => moved(wal), [flag], /has lost its log.*mount its volume/],
-    ["the flag names an empty folder", () => () => {}, [`--wal-dir=${join(folder, "new")}`], /has lost its log/],
-    ["the store's volume is missing", () => moved(data), [flag], /its store is not there.*mount its volume/],
-    ["another member's log", () => () => {}, [other.flag], /belongs to member .*, the log .* to member/],
+    ["the flag is missing", () => () => {}, [], /has lost its WAL.*start with --wal-dir=.*a-wal/],
+    ["the log's volume is missing", () => moved(wal), [flag], /has lost its WAL.*mount the WAL's volume/],
+    ["the flag names an empty folder", () => () => {}, [`--wal-dir=${join(folder, "new")}`], /has lost its WAL/],
+    ["the store's volume is missing", () => moved(data), [flag], /its store is missing.*mount the store's volume/],
+    ["another member's log", () => () => {}, [other.flag], /belongs to member .*, but the WAL .* to member/],
     [
       "an older copy of the log",
       () => replaced(wal, `${wal}.old`),
       [flag],
-      /the log ends at entry .*older copy of the log/,
+      /the WAL ends at entry .*the WAL is an older copy/,
     ],
   ];
   for (const [what, change, flags, line] of rows) {
@@ -97,7 +97,7 @@ test("the only member of a cluster that has lost its log is restored from its st
   const [data, restored] = [join(folder, "data"), join(folder, "restored")];
   await put(data, "--snapshot-count=10", "key");
   rmSync(join(data, "member/wal"), { recursive: true });
-  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its log.*snapshot restore DATA-DIR/);
+  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its WAL.*snapshot restore DATA-DIR/);
   const { status, stderr } = kvorumTool("etcdutl", "snapshot", "restore", data, "--data-dir", restored);
   expect(status, stderr).toBe(0);
   expect(await keysOf(restored)).toEqual(["key"]);
@@ -116,7 +116,7 @@ test("a data dir of a release that knew no marks goes on, and gets them", async 
   for (const path of marks()) rmSync(path);
   expect(await keysOf(data, flag)).toEqual(["after", "before"]);
   expect(marks()).toHaveLength(2);
-  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its log/);
+  expect(startToEnd(data, ...ANY_PORTS).last).toMatch(/has lost its WAL/);
 });
 
 test("one of three that has lost its log waits for it, while the others go on", async () => {
@@ -131,7 +131,7 @@ test("one of three that has lost its log waits for it, while the others go on", 
     await client.put("second", "value");
     victim.start();
     await victim.ended();
-    expect([victim.exit, victim.lastLog(1)]).toEqual([1, expect.stringMatching(/has lost its log/)]);
+    expect([victim.exit, victim.lastLog(1)]).toEqual([1, expect.stringMatching(/has lost its WAL/)]);
     await client.put("third", "value");
     renameSync(`${wal}-elsewhere`, wal);
     await cluster.start();

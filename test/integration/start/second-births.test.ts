@@ -34,7 +34,7 @@ async function start(members: readonly ClusterMember[]): Promise<void> {
 
 async function ended(member: ClusterMember): Promise<void> {
   await member.ended();
-  expect(member.lastLog()).toContain("its peers know it with another disk");
+  expect(member.lastLog()).toContain("its peers know it with a different disk");
   expect(member.exit).toBe(1);
 }
 
@@ -69,7 +69,7 @@ test("a founder with an empty disk never serves beside its cluster; if it comes 
   // It is the only member that its own log knows.
   for (const member of others) await member.kill();
   founder.start();
-  await founder.logged("and waits for them");
+  await founder.logged("until they are reachable again");
   await expect(founder.client.put("ghost", "", 2000)).rejects.toThrow();
 });
 
@@ -83,7 +83,7 @@ test("a member with an empty disk does not help to outvote what was acknowledged
   wiped.start();
   await wiped.logged("serving peer traffic");
   late.start();
-  await late.logged("a peer has come back with another disk");
+  await late.logged("a peer that returned with a different disk");
   holder.start();
   await ended(wiped);
   await Promise.all([holder.ready(), late.ready()]);
@@ -98,7 +98,7 @@ test("the last that holds the data keeps them, apart from the cluster that the o
   await start([first, second]);
   await first.client.put("new", "");
   last.start();
-  await last.logged("a peer has come back with another disk");
+  await last.logged("a peer that returned with a different disk");
   await expectKeys([first, second], ["new"]);
   for (const member of cluster.members) await member.kill();
   last.start("--force-new-cluster");
@@ -106,7 +106,7 @@ test("the last that holds the data keeps them, apart from the cluster that the o
   await last.client.put("rescued", "", 10_000);
   await expectKeys([last], ["old", "rescued"]);
   wipe(first);
-  await expect(start([first])).rejects.toThrow("removed from the cluster that these flags once founded");
+  await expect(start([first])).rejects.toThrow("removed from the cluster that these flags bootstrapped");
 });
 
 test.each([2, 3])(

@@ -57,5 +57,5 @@ test("the log says what is waited for and what to do, once a minute", () => {
   expect(warn).not.toHaveBeenCalled();
   clock.advance(10 * 60_000);
   expect(warn).toHaveBeenCalledTimes(10);
-  expect(warn.mock.lastCall?.[0]).toContain("waits for them: ask a person");
+  expect(warn.mock.lastCall?.[0]).toContain("until they are reachable again: ask a person");
 });

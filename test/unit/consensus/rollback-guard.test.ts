@@ -138,5 +138,5 @@ test("a copy that has elected itself alone ends when a member calls that it has 
     [8n, 1],
   ] as const)
     guards.get(1n)?.onRemembered(by, applied);
-  expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has joined") }]);
+  expect(failures).toMatchObject([{ message: expect.stringContaining("member 8 has since joined") }]);
 });

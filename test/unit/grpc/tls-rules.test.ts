@@ -73,7 +73,7 @@ test("a revoked certificate is refused from the moment that the list says so; wi
   rmSync(crlFile);
   await expect(askTls(port, good)).rejects.toThrow();
   expect(rejections[0]).toMatch(/^transport: certificate serial [0-9a-f]+ revoked$/);
-  expect(rejections[1]).toMatch(/cannot read the list of revoked certificates .*revoked\.crl/);
+  expect(rejections[1]).toMatch(/cannot read the certificate revocation list .*revoked\.crl/);
 });
 
 test("a caller's certificate has to fit the address it calls from, where that is asked", async () => {

@@ -64,7 +64,7 @@ test("a follower whose log is an older copy says so when its leader counts on wh
   const heartbeat = makeMessage({ type: MessageType.Heartbeat, from: 1n, to: 2n, term, commit: 40 });
   expect(() => {
     group.node(2n).step(heartbeat);
-  }).toThrow(/acknowledged those up to 40: its data dir is an older copy/);
+  }).toThrow(/acknowledged entries up to 40: its data directory is an older copy/);
 });
 
 test("a follower says so when its leader has another entry where it has a committed one", () => {
@@ -78,7 +78,7 @@ test("a follower says so when its leader has another entry where it has a commit
   const onTop = makeMessage({ ...append, index: commit, logTerm: term + 1 });
   const fromBefore = makeMessage({ ...append, index: commit - 1, logTerm: term, entries: [entry] });
   for (const message of [onTop, fromBefore]) {
-    expect(() => group.node(2n).step(message)).toThrow(/the others have lost acknowledged writes/);
+    expect(() => group.node(2n).step(message)).toThrow(/the other members have lost acknowledged writes/);
   }
 });
 

@@ -35,7 +35,7 @@ test.each(goldens)(
     expect(await snapshotStatus(copy)).toEqual({ ...goldenStatus(name), totalSize: databaseBytes });
     expect(await copy.size()).toBe(databaseBytes);
     expect(databaseBytes).toBeLessThanOrEqual((await golden.size()) - 32);
-    await expect(verifyTrailer(copy)).rejects.toThrow("it has no hash at its end");
+    await expect(verifyTrailer(copy)).rejects.toThrow("the file has no trailing hash");
     await appendTrailer(nodeDisk, path);
     expect(hasTrailer(await copy.size())).toBe(true);
     await verifyTrailer(copy);

@@ -77,10 +77,10 @@ describe("joining a running cluster as the member that one was told to be", () =
   });
 
   test.each<[string, readonly RemoteMember[], { selfId: bigint; clusterId: bigint }, string, boolean]>([
-    ["another cluster answers", [RUNS, LEARNER], { selfId: 3n, clusterId: 8n }, "has the id 9, not 8", true],
+    ["another cluster answers", [RUNS, LEARNER], { selfId: 3n, clusterId: 8n }, "has ID 9, but 8 was expected", true],
     ["nobody was added", [RUNS], { selfId: 3n, clusterId: 9n }, "add it as a learner", false],
-    ["the old member was meant", [RUNS, DEAD, LEARNER], { selfId: 2n, clusterId: 9n }, "is 3, not 2", false],
-    ["the learner has not been seen here yet", [RUNS, DEAD], { selfId: 3n, clusterId: 9n }, "is 2, not 3", false],
+    ["the old member was meant", [RUNS, DEAD, LEARNER], { selfId: 2n, clusterId: 9n }, "has ID 3, not 2", false],
+    ["the learner has not been seen here yet", [RUNS, DEAD], { selfId: 3n, clusterId: 9n }, "has ID 2, not 3", false],
     ["the member votes", [RUNS, DEAD], { selfId: 2n, clusterId: 9n }, "member 2 has run before", true],
     [
       "the learner has run",
@@ -138,7 +138,7 @@ describe("a voter that has run before may come back with an empty disk", () => {
   });
 
   test.each([
-    [3, 1, "only 1 of the other members can be read from, and 2 are needed"],
+    [3, 1, "only 1 of the other members can serve reads and 2 are needed"],
     [3, 0, "only 0 of"],
     [4, 2, "and 3 are needed"],
     [5, 2, "only 2 of"],

@@ -61,7 +61,7 @@ describe("the data folder", () => {
   test("with an unfinished restore is refused", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member.restoring/snap");
-    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow(/restore .* run .* again/);
+    await expect(prepareDataFolder(disk, dataFolder("/data", undefined))).rejects.toThrow(/restore .* Run .* again/);
   });
 
   test("is tidied of what members leave, and of nothing else", async () => {

@@ -49,23 +49,23 @@ describe("what a start finds", () => {
     [
       "a store without its log",
       { log: undefined },
-      /has lost its log, \/wal holds none: mount .* --wal-dir, last \/logs\/a;/,
+      /has lost its WAL, which is not in \/wal: mount .* --wal-dir .* \(previously \/logs\/a\)\./,
     ],
     ["a store whose log is elsewhere", { log: undefined, logElsewhere: "/logs/a" }, /start with --wal-dir=\/logs\/a$/],
     [
       "a copy of a data dir without its log, which the other one still has",
       { log: undefined, store: { ...store, mark: { ...storeMark, walFolder: "/other/member/wal" } } },
-      /has lost its log, \/wal holds none: mount .* with --wal-dir;/,
+      /has lost its WAL, which is not in \/wal: mount .* --wal-dir to its directory\./,
     ],
     [
       "an earlier release's store without a log",
       { log: undefined, store: { ...store, mark: undefined } },
-      /has lost its log/,
+      /has lost its WAL/,
     ],
     [
       "a log without its store",
       { store: undefined },
-      /belongs to member 1 of cluster 2, and its store is not there: mount/,
+      /belongs to member 1 of cluster 2, but its store is missing: mount/,
     ],
     [
       "an earlier release's whole log without a store",
@@ -75,33 +75,37 @@ describe("what a start finds", () => {
     [
       "a log without a mark beside a data dir that nobody has used",
       { isPrepared: false, store: undefined, log: { contents, mark: undefined } },
-      /the log \/wal is etcd's, or/,
+      /the WAL in \/wal belongs to etcd or/,
     ],
     [
       "an earlier release's log from a snapshot on, without a store",
       { store: undefined, log: { mark: undefined, contents: { ...contents, markers: [later] } } },
-      /its store is not there/,
+      /its store is missing/,
     ],
     [
       "another member's store",
       { store: { ...store, mark: { ...storeMark, selfId: 9n } } },
       /member 9 .* member 1 .* its own/,
     ],
-    ["another cluster's store", { store: { ...store, mark: { ...storeMark, clusterId: 9n } } }, /cluster 9, the log/],
+    [
+      "another cluster's store",
+      { store: { ...store, mark: { ...storeMark, clusterId: 9n } } },
+      /cluster 9, but the WAL/,
+    ],
     [
       "another log of the same member",
       { log: { contents, mark: { ...mark, log: 9n } } },
-      /is not the one that the store/,
+      /does not belong to the store/,
     ],
     [
       "a log without a mark beside a store with one",
       { log: { contents, mark: undefined } },
-      /is not the one that the store/,
+      /does not belong to the store/,
     ],
     [
       "a log with another member's mark",
       { log: { contents, mark: { ...mark, selfId: 9n } } },
-      /its mark names member 9/,
+      /its marker file names member 9/,
     ],
   ])("%s", (_, found, verdict) => {
     const judged = judgeData({ ...survey, ...found });
@@ -149,10 +153,10 @@ describe("what a start finds", () => {
       store,
       21,
       5,
-      /the log ends at entry 20, .* at 21: it is an older copy/,
+      /the WAL ends at entry 20, .* at entry 21, so the WAL is an older copy/,
     ],
-    ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /older copy of the log/],
-    ["log and store with different entries", contents, store, 15, 4, /term 5 in the log and term 4 in the store/],
+    ["the same after a snapshot that the log knew of", contents, installed, 31, 6, /the WAL is an older copy/],
+    ["log and store with different entries", contents, store, 15, 4, /term 5 in the WAL and term 4 in the store/],
   ])("%s", (_, found, place, index, term, verdict) => {
     const judged = judgePositions({ mark, contents: found }, place, { index, term });
     if (typeof verdict === "string") expect(judged.kind).toBe(verdict);

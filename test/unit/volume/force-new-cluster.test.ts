@@ -111,7 +111,7 @@ test.each([
   ["a learner", { voters: [2n], learners: [1n] }],
   ["removed", { voters: [2n] }],
 ])("a member that is %s founds nothing", async (_what, confState) => {
-  await expect(force(logWith(confState))).rejects.toThrow("has no vote");
+  await expect(force(logWith(confState))).rejects.toThrow("is not a voter");
 });
 
 test("a learner that was promoted after what is applied has a vote", async () => {

@@ -71,11 +71,11 @@ describe("an owner file", () => {
   const { format: _, ...rest } = JSON.parse(formatOwnerFile(STARTED)) as Record<string, unknown>;
   test.each([
     ["that is empty", "", "JSON"],
-    ["that is no object", "7", "no JSON object"],
-    ["without a format", JSON.stringify(rest), "it names no format"],
+    ["that is no object", "7", "not a JSON object"],
+    ["without a format", JSON.stringify(rest), "the format field is missing"],
     ["of a newer release", JSON.stringify({ ...rest, format: 2 }), "written by a newer release"],
-    ["with another state", JSON.stringify({ ...rest, format: 1, state: "running" }), `its state is "running"`],
-    ["without a permit", JSON.stringify({ ...rest, format: 1, permit: undefined }), "the permit is no JSON object"],
+    ["with another state", JSON.stringify({ ...rest, format: 1, state: "running" }), `unknown state "running"`],
+    ["without a permit", JSON.stringify({ ...rest, format: 1, permit: undefined }), "the permit is not a JSON object"],
     ["that started nobody", JSON.stringify({ ...rest, format: 1, memberId: "0" }), "memberId"],
   ])("%s is refused", (_what, content, sentence) => {
     expect(() => parseOwnerFile(content)).toThrow(sentence);

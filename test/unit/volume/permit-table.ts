@@ -77,14 +77,14 @@ export const MARKERS: Readonly<Record<string, VolumeFile<RestoredMarker>>> = {
 /** What the letters of the table stand for: a part of the sentence that refuses the permit. */
 export const SENTENCES: Readonly<Record<string, string | undefined>> = {
   "+": undefined,
-  F: "nothing in it is touched",
+  F: "the volume is left untouched",
   O: "which needs no permit",
-  S: "would make a second cluster",
-  B: "must not come back without it",
+  S: "would create a second cluster",
+  B: "must not rejoin without its WAL",
   E: "is for another cluster",
   R: "holds no restored data",
-  T: "which a New permit would throw away",
-  A: "is that of no member of another EtcdCluster",
+  T: "which a New permit would discard",
+  A: "does not belong to a member of another EtcdCluster",
 };
 
 /**

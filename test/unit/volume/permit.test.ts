@@ -28,28 +28,28 @@ describe("a permit", () => {
 
   test.each([
     ["that is not JSON", "{", "the permit is not JSON"],
-    ["that is a list", "[]", "the permit is no JSON object"],
+    ["that is a list", "[]", "the permit is not a JSON object"],
     ["for no pod", written({ podName: undefined }), "podName is missing"],
     ["for an empty UID", written({ podUid: "" }), "podUid is missing"],
-    ["for a number", written({ clusterUid: 7 }), "clusterUid is missing, or is no text"],
+    ["for a number", written({ clusterUid: 7 }), "clusterUid is missing or is not a string"],
     [
       "of another mode",
       written({ mode: "Existing" }),
-      `the permit's mode is "Existing": it has to be New, Join, Restore or Adopt`,
+      `the permit's mode is "Existing": it must be New, Join, Restore or Adopt`,
     ],
     ["that joins as nobody", written({ memberId: undefined }), "memberId is undefined"],
-    ["that joins as 0", written({ memberId: "0" }), "has to be a 64-bit id in lower-case hex"],
-    ["with an id of 65 bits", written({ memberId: "1ffffffffffffffff" }), "64-bit id"],
+    ["that joins as 0", written({ memberId: "0" }), "must be a 64-bit ID in lower-case hex"],
+    ["with an id of 65 bits", written({ memberId: "1ffffffffffffffff" }), "64-bit ID"],
     ["with an id in capitals", written({ etcdClusterId: "C" }), "etcdClusterId"],
-    ["with 0x", written({ memberId: "0xb" }), "64-bit id"],
-    ["without members", written({ initialCluster: [] }), "initialCluster has to be a list"],
+    ["with 0x", written({ memberId: "0xb" }), "64-bit ID"],
+    ["without members", written({ initialCluster: [] }), "initialCluster must be a list"],
     ["with a member without URLs", written({ initialCluster: [{ name: "a", peerUrls: [] }] }), "a list of peerUrls"],
     [
       "with a member that is a text",
       written({ initialCluster: ["a"] }),
-      "a member of initialCluster is no JSON object",
+      "a member of initialCluster is not a JSON object",
     ],
-    ["of no time", written({ issuedAt: "yesterday" }), `issuedAt is "yesterday": it has to be a time`],
+    ["of no time", written({ issuedAt: "yesterday" }), `issuedAt is "yesterday": it must be a timestamp`],
   ])("%s is refused", (_what, text, sentence) => {
     expect(() => parsePermit(text)).toThrow(sentence);
   });

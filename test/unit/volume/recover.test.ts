@@ -170,7 +170,7 @@ describe("recovering", () => {
     await host.recover();
     await host.emptyLog();
     await expect(host.recover()).rejects.toThrow(
-      "data dir /data: wal: nothing says whose log it is in /data/member/wal at offset 0: put back a whole copy",
+      "data directory /data: wal: the member metadata is missing in /data/member/wal at offset 0: restore an intact copy",
     );
   });
 
@@ -181,7 +181,7 @@ describe("recovering", () => {
     await store.write([row], { sync: true });
     for (const _ of ["once", "again"]) {
       await expect(host.recover()).rejects.toThrow(
-        'data dir /data: its store cannot be used: version "3.8.0" is not supported; start the release that wrote it',
+        'data directory /data: its store cannot be used: version "3.8.0" is not supported. Start the release that wrote it',
       );
     }
     await store.write([{ ...row, value: Buffer.from("3.6.0") }], { sync: true });

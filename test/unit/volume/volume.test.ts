@@ -84,11 +84,11 @@ function message(owner: string): string {
 }
 
 test("whoever waits says for what, and whose a foreign volume is", () => {
-  expect(message("none")).toBe("the volume is empty: it waits for a permit of the operator");
-  expect(message("granted-before")).toContain("was given to pod p0, which has never taken part; this is pod p1");
-  expect(message("started")).toContain("member a of cluster c ran here and its log is gone");
-  expect(message("other-cluster")).toContain("belongs to pod x-0 of cluster v, this is pod x-0 of cluster u");
-  expect(message("other-pod")).toContain("belongs to pod x-1 of cluster u, this is pod x-0 of cluster u");
+  expect(message("none")).toBe("the volume is empty; waiting for a permit from the operator");
+  expect(message("granted-before")).toContain("was issued to pod p0, which never joined the cluster; this is pod p1");
+  expect(message("started")).toContain("member a of cluster c ran here and its WAL is lost");
+  expect(message("other-cluster")).toContain("belongs to pod x-0 of cluster v, but this is pod x-0 of cluster u");
+  expect(message("other-pod")).toContain("belongs to pod x-1 of cluster u, but this is pod x-0 of cluster u");
 });
 
 const EMPTY: VolumeContents = { owner: { kind: "absent" }, restored: { kind: "absent" }, data: "none" };
@@ -96,19 +96,19 @@ const other = { name: "x-1", peerUrls: ["http://x-1.x-peers:2380"] };
 const own = { name: "x-0", peerUrls: [TAKER.peerUrl] };
 
 test.each([
-  ["of another cluster", { ...NEW, clusterUid: "v" }, "the permit is for cluster v, this pod belongs to u"],
-  ["of another pod", { ...NEW, podName: "x-1" }, "the permit is for pod x-1, this is x-0"],
-  ["of an earlier pod", { ...NEW, podUid: "p0" }, "the permit is for the pod with UID p0, this x-0 has UID p1"],
-  ["with another token", { ...NEW, token: "t" }, "the permit's token is t: it has to be the cluster's UID u"],
-  ["without this pod", { ...NEW, initialCluster: [other] }, "has to name x-0 once"],
-  ["with this pod twice", { ...JOIN, initialCluster: [own, own, other] }, "has to name x-0 once"],
+  ["of another cluster", { ...NEW, clusterUid: "v" }, "the permit is for cluster v, but this pod belongs to u"],
+  ["of another pod", { ...NEW, podName: "x-1" }, "the permit is for pod x-1, but this is pod x-0"],
+  ["of an earlier pod", { ...NEW, podUid: "p0" }, "the permit is for the pod with UID p0, but pod x-0 has UID p1"],
+  ["with another token", { ...NEW, token: "t" }, "the permit's token is t: it must be the cluster's UID u"],
+  ["without this pod", { ...NEW, initialCluster: [other] }, "must list x-0 once"],
+  ["with this pod twice", { ...JOIN, initialCluster: [own, own, other] }, "must list x-0 once"],
   [
     "with another URL",
     { ...NEW, initialCluster: [{ ...own, peerUrls: ["http://x-0:1"] }] },
     `with the peer URL ${TAKER.peerUrl}`,
   ],
   ["that founds a cluster of two", { ...NEW, initialCluster: [own, other] }, "is for one member"],
-  ["that joins nobody", { ...JOIN, initialCluster: [own] }, "has to name, in initialCluster, the members that run"],
+  ["that joins nobody", { ...JOIN, initialCluster: [own] }, "must list the running members in initialCluster"],
 ])("a permit %s is refused on any volume", (_, permit, sentence) => {
   expect(refusalOfPermit(permit, TAKER, EMPTY, NOW_MS)).toContain(sentence);
 });
@@ -117,14 +117,14 @@ test.each([
   [
     "of another EtcdCluster",
     { ...ADOPT, formerClusterUid: "w" },
-    "belongs to cluster v, and the permit is for one of w",
+    "belongs to cluster v, but the permit is for a volume of cluster w",
   ],
   [
     "of another member",
     { ...ADOPT, memberId: 0xbn },
-    "is that of member a of cluster c, and the permit is for member b",
+    "belongs to member a of cluster c, but the permit is for member b",
   ],
-  ["of another cluster", { ...ADOPT, etcdClusterId: 0xdn }, "and the permit is for member a of cluster d"],
+  ["of another cluster", { ...ADOPT, etcdClusterId: 0xdn }, "but the permit is for member a of cluster d"],
 ])("a member that was left behind is not taken for that %s", (_, permit, sentence) => {
   const contents = { owner: OWNERS["left-behind"]!, data: "whole", restored: MARKERS["none"]! } as const;
   expect(refusalOfPermit(permit, TAKER, contents, NOW_MS)).toContain(sentence);
@@ -139,5 +139,5 @@ test.each([
 ])("a permit that is %d s old counts: %s", (ageSeconds, counts) => {
   const refusal = refusalOfPermit(NEW, TAKER, EMPTY, NOW_MS + 1000 * ageSeconds);
   if (counts) expect(refusal).toBeUndefined();
-  else expect(refusal).toContain("the permit was issued at 2026-01-01T00:00:00Z, here it is");
+  else expect(refusal).toContain("the permit was issued at 2026-01-01T00:00:00Z, but the time here is");
 });

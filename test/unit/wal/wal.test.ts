@@ -45,7 +45,7 @@ test("a new log is empty and is not made twice", async () => {
   const { disk, wal } = await newWal();
   await wal.close();
   expect(await walExists(disk, folder)).toBe(true);
-  await expect(Wal.create(disk, folder, { metadata })).rejects.toThrow("there is a log already");
+  await expect(Wal.create(disk, folder, { metadata })).rejects.toThrow("a WAL already exists");
   const opened = await Wal.open(disk, folder, { from });
   expect(opened).toMatchObject({ metadata, entries: [], hardState: { term: 0, vote: 0n, commit: 0 } });
 });
@@ -153,7 +153,7 @@ test("released segments are gone, and reading from the snapshot still works", as
   const opened = await Wal.open(disk, folder, { from: { index: 15, term: 1 } });
   expect(opened.entries.map(({ index }) => index)).toEqual([16, 17, 18, 19, 20, 21]);
   expect(opened.snapshots).toEqual([{ index: 15, term: 1, confState }]);
-  await expect(Wal.open(disk, folder, { from })).rejects.toThrow("no segment goes back to index 0");
+  await expect(Wal.open(disk, folder, { from })).rejects.toThrow("no segment covers index 0");
 });
 
 test("released segments are kept on request", async () => {
@@ -249,7 +249,7 @@ test.each(["write", "datasync"])(
     };
     const failed = wal.append({ entries: [entry(2)], sync: true });
     const behind = wal.append({ entries: [entry(3)], sync: true });
-    await expect(failed).rejects.toThrow("the disk is full: make room on it and start this member again");
+    await expect(failed).rejects.toThrow("the disk is full: free up disk space and restart this member");
     await expect(failed).rejects.toThrow("/data/member/wal/");
     await expect(behind).rejects.toBeInstanceOf(DiskError);
     disk.hook = undefined;

@@ -143,23 +143,25 @@ test("keys that do not do are refused at the start, with what to do", async () =
   const { privateKeyFile } = files(PAIRS.rsa);
   const ec = files(PAIRS.p256);
   const weak = files(generateKeyPairSync("rsa", { modulusLength: 1024 }));
-  expect(await refused({ signMethod: "XX256" })).toMatch(/^sign-method is "XX256": it has to be one of RS256, /);
-  expect(await refused({ signMethod: "RS256" })).toBe("RS256 needs a key: name its file with priv-key or pub-key");
-  expect(await refused({ signMethod: "HS256" })).toBe("priv-key has to name a file with the secret of HS256");
-  expect(await refused({ signMethod: "HS256", privateKeyFile: secretFile("") })).toMatch(/the secret of HS256$/);
+  expect(await refused({ signMethod: "XX256" })).toMatch(/^sign-method is "XX256": it must be one of RS256, /);
+  expect(await refused({ signMethod: "RS256" })).toBe("RS256 needs a key: set priv-key or pub-key to a key file");
+  expect(await refused({ signMethod: "HS256" })).toBe("priv-key must name a file that holds the secret for HS256");
+  expect(await refused({ signMethod: "HS256", privateKeyFile: secretFile("") })).toMatch(/the secret for HS256$/);
   expect(await refused({ signMethod: "RS256", privateKeyFile: "/nowhere" })).toMatch(
     /^cannot read the key file \/nowhere/,
   );
-  expect(await refused({ signMethod: "RS256", privateKeyFile: secretFile("x") })).toMatch(/holds no PEM key/);
-  expect(await refused({ signMethod: "RS256", ...ec })).toMatch(/is of type ec, and rsa is needed$/);
-  expect(await refused({ signMethod: "ES256", ...ec, privateKeyFile })).toMatch(/is of type rsa, and ec is needed$/);
+  expect(await refused({ signMethod: "RS256", privateKeyFile: secretFile("x") })).toMatch(
+    /contains no unencrypted PEM key/,
+  );
+  expect(await refused({ signMethod: "RS256", ...ec })).toMatch(/is of type ec, but rsa is required$/);
+  expect(await refused({ signMethod: "ES256", ...ec, privateKeyFile })).toMatch(/is of type rsa, but ec is required$/);
   expect(
     await refused({
       signMethod: "ES256",
       ...ec,
       publicKeyFile: files(generateKeyPairSync("ec", { namedCurve: "P-256" })).publicKeyFile,
     }),
-  ).toBe("pub-key and priv-key do not belong together");
+  ).toBe("pub-key and priv-key are not a key pair");
   expect(await refused({ signMethod: "ES384", ...ec })).toMatch(/^the key cannot be used for ES384: /);
   expect(await refused({ signMethod: "ES384", publicKeyFile: ec.publicKeyFile })).toMatch(
     /^the key cannot be used for ES384: /,
@@ -170,7 +172,7 @@ test("keys that do not do are refused at the start, with what to do", async () =
 test("without a private key nothing is signed", async () => {
   const { publicKeyFile } = files(PAIRS.ed25519);
   const signer = await open({ signMethod: "EdDSA", publicKeyFile });
-  await expect(signer.sign(CLAIMS)).rejects.toThrow("without a private key tokens can be checked and not made");
+  await expect(signer.sign(CLAIMS)).rejects.toThrow("cannot sign tokens without a private key");
 });
 
 test("of many tokens the last thousand are known without checking them again", async () => {

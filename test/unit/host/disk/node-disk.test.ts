@@ -45,7 +45,7 @@ test("a folder that cannot be made says why", async () => {
   symlinkSync("/nowhere/volume", join(folder, "link"));
   for (const path of ["link", "link/a/b"]) {
     await expect(nodeDisk.makeFolder(join(folder, path))).rejects.toThrow(
-      `make folder ${folder}/link: it is a link to /nowhere/volume, which is not there`,
+      `create directory ${folder}/link: it is a symbolic link to /nowhere/volume, which does not exist`,
     );
   }
   await (await nodeDisk.open(join(folder, "file"), "create")).close();

@@ -141,7 +141,7 @@ async function drain(scan: ReturnType<Store["scan"]>, byteLimit: number): Promis
 }
 
 test.each([
-  ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "make room"],
+  ["IO error: /d/000005.ldb: No space left on device", "ENOSPC", "free up disk space"],
   ["IO error: /d/000005.ldb: Input/output error", undefined, "Input/output error"],
 ])("LevelDB's words for %s get the system's short name", async (words, code, said) => {
   const failed = settle("write", "/d", (done) => {
@@ -168,7 +168,7 @@ describe("a database that was damaged", () => {
   ])("in the middle of its log is refused, as batches would be missing: %s", async (_, damage) => {
     const { folder, log } = await storeWithLog();
     writeFileSync(log, damage(readFileSync(log)));
-    await expect(openLeveldownStore(folder)).rejects.toThrow(/damaged at offset \d+: put back a whole copy/);
+    await expect(openLeveldownStore(folder)).rejects.toThrow(/corrupt at offset \d+: restore an intact copy/);
   });
 
   test.each(["MANIFEST", "CURRENT"])("a store whose %s is damaged is refused with what to do", async (name) => {
@@ -240,7 +240,7 @@ test("a store that has lost the file CURRENT is refused: LevelDB would begin ano
   await store.write([put("a", "1")], { sync: true });
   await store.close();
   rmSync(join(folder, "CURRENT"));
-  await expect(openLeveldownStore(folder)).rejects.toThrow("its file CURRENT is missing: put back a whole copy");
+  await expect(openLeveldownStore(folder)).rejects.toThrow("the CURRENT file is missing: restore an intact copy");
 });
 
 test("a few large rows are handed over in several turns, too", async () => {

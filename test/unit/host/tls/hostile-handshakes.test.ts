@@ -91,7 +91,7 @@ const HOSTILE = [
     "hundreds of names",
     member,
     GOOD + forge(party("a,".repeat(400)), upper, [IS_AUTHORITY]),
-    "only that and its issuers",
+    "only the certificate and its issuers",
   ],
   [
     "thousands of names of its own",
@@ -99,8 +99,13 @@ const HOSTILE = [
     forge(member, root, [der(0x30, der(6, "551d11"), der(4, der(0x30, "820161".repeat(5000))))]),
     "too many names",
   ],
-  ["many certificates", member, GOOD + ROOT.repeat(17), "only that and its issuers"],
-  ["large certificates", member, GOOD + forge(upper, upper, [quote("x".repeat(30_000))]), "only that and its issuers"],
+  ["many certificates", member, GOOD + ROOT.repeat(17), "only the certificate and its issuers"],
+  [
+    "large certificates",
+    member,
+    GOOD + forge(upper, upper, [quote("x".repeat(30_000))]),
+    "only the certificate and its issuers",
+  ],
 ] as const;
 
 describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {

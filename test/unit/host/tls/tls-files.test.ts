@@ -130,18 +130,22 @@ test.each<
     ({ keyFile }) => ({ certFile: "/nowhere/cert.pem", keyFile }),
     /cannot read the certificate file.*\/nowhere\/cert\.pem/,
   ],
-  ["has no key beside it", ({ certFile }) => ({ certFile, keyFile: undefined }), /belong together/],
+  ["has no key beside it", ({ certFile }) => ({ certFile, keyFile: undefined }), /must be given together/],
   ["is no certificate", ({ empty, keyFile }) => ({ certFile: empty, keyFile }), /no PEM certificate.*empty\.pem/],
-  ["has a key that is none", ({ certFile, empty }) => ({ certFile, keyFile: empty }), /no PEM private key.*empty\.pem/],
+  [
+    "has a key that is none",
+    ({ certFile, empty }) => ({ certFile, keyFile: empty }),
+    /no unencrypted PEM private key.*empty\.pem/,
+  ],
   [
     "has another's key",
     ({ certFile, other }) => ({ certFile, keyFile: other.keyFile }),
-    /does not belong to the certificate in .*server\.pem.*other-key\.pem/,
+    /does not match the certificate in .*server\.pem.*other-key\.pem/,
   ],
   [
     "has an authority that is none",
     ({ certFile, keyFile, empty }) => ({ certFile, keyFile, trustedCaFile: empty }),
-    /CA file holds no PEM certificate.*empty\.pem/,
+    /CA file contains no PEM certificate.*empty\.pem/,
   ],
 ])("a certificate that %s is refused with the name of the file", async (_name, pick, words) => {
   const { folder, authority, server } = await chain();

@@ -33,5 +33,5 @@ test.each([
   ["half a list", list(time, der(0x30, entry(3))).subarray(0, 30)],
   ["a list without a time", list()],
 ])("%s is no list", (_what, bytes) => {
-  expect(() => revokedSerials(bytes)).toThrow(/list/);
+  expect(() => revokedSerials(bytes)).toThrow(/revocation list|DER/);
 });

@@ -62,11 +62,11 @@ describe("the peer port of a supervised member", () => {
 
   test.each<[string, string, string, Partial<MemberEndpoints>, number, string]>([
     ["a permit that is refused", "POST", signed(permitJson(NEW)), { offer: async () => "no" }, 409, "no"],
-    ["what others have signed", "POST", signed({}), { isSigned: () => false }, 403, "not the operator's"],
+    ["what others have signed", "POST", signed({}), { isSigned: () => false }, 403, "invalid permit signature"],
     ["what is signed but no permit", "POST", signed({}), {}, 400, "clusterUid is missing"],
     ["what is no JSON", "POST", "permit", {}, 400, "the body is not JSON"],
     ["what is not signed", "POST", `{"payload":"e30="}`, {}, 400, "signature is missing"],
-    ["too much", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "at most 65536 bytes"],
+    ["too much", "POST", " ".repeat(64 * 1024 + 1), {}, 413, "must not exceed 65536 bytes"],
     ["a PUT", "PUT", "{}", {}, 405, "use POST"],
   ])("refuses %s with a sentence", async (_what, method, body, endpoints, status, sentence) => {
     const answer = await ask(`${await serve(endpoints)}/kvorum/v1/permit`, method, body);
@@ -97,7 +97,7 @@ describe("the peer port of a supervised member", () => {
   test("tells peers that no member runs, and which release it is", async () => {
     const url = await serve();
     const stream = await ask(`${url}/raft/stream/message/1`);
-    expect(stream).toEqual({ status: 503, text: "no member runs here: waits\n" });
+    expect(stream).toEqual({ status: 503, text: "no member is running here: waits\n" });
     expect((await ask(`${url}/members`)).status).toBe(503);
     expect(JSON.parse((await ask(`${url}/version`)).text)).toMatchObject({ kvorum: expect.any(String) });
   });

@@ -82,7 +82,7 @@ test("other data are made beside those of a member, which keeps its own until a 
   expect(judgeVolume(takerOf("uid.other"), contents)).toMatchObject({ volume: "Foreign" });
   expect(refusalOfPermit(permitFor(LIFE), takerOf(LIFE), contents, NOW_MS)).toBeUndefined();
   const founds = refusalOfPermit(permitFor(LIFE, "New"), takerOf(LIFE), contents, NOW_MS);
-  expect(founds).toContain("which a New permit would throw away");
+  expect(founds).toContain("which a New permit would discard");
 });
 
 test("with the permit they take their place, and nothing is made again", async () => {

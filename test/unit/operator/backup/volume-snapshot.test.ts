@@ -82,7 +82,7 @@ test("a volume's backup has the writes that were in its log alone, and the volum
 test("without its log the store is backed up, and the manifest says what may be missing", async () => {
   const folder = volume();
   rmSync(join(folder, "member/wal"), { recursive: true });
-  const logTrouble = expect.stringContaining("has lost its log") as string;
+  const logTrouble = expect.stringContaining("has lost its WAL") as string;
   expect(await backUp(folder)).toMatchObject({ ok: true, revision: 2, logTrouble });
 });
 

@@ -114,7 +114,7 @@ describe("before it serves, a member", () => {
   test("whose peer has other data refuses, and names it", async () => {
     const refused = setUp([[20, 5]], [(r) => hash(r, 5), (r) => hash(r, 6)]).check.beforeServing();
     await expect(refused).rejects.toThrow(CorruptionError);
-    await expect(refused).rejects.toThrow("that of 3 is another");
+    await expect(refused).rejects.toThrow("differs from that of 3");
   });
 });
 

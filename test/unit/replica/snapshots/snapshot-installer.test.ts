@@ -149,7 +149,7 @@ describe("a received snapshot", () => {
         if (isWrite && path.includes("/snap") && path.includes(part)) throw full(operation, path);
       };
       const received = installer.receive(metadata(), body());
-      await expect(received).rejects.toThrow("the disk is full: make room on it");
+      await expect(received).rejects.toThrow("the disk is full: free up disk space");
       await expect(received).rejects.toBeInstanceOf(DiskError);
       expect(await disk.list(folder.snapshots)).toEqual(["db"]);
       expect(replica.storeFolder).toBe("/data/member/store-0");
