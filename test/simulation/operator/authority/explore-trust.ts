@@ -41,7 +41,7 @@ function futureFlaw(rules: Rules, from: TrustWorld): string | undefined {
   if (world.needsHost) return "a host is never named";
   while (world.office && world.violation === undefined && world.nowMs < from.nowMs + 3 * CERTIFICATE_MS) {
     const { office, nowMs } = world;
-    if (!rules.authorityChange(office, leavesOf(world), nowMs)) return undefined;
+    if (!rules.caRotation(office, leavesOf(world), nowMs)) return undefined;
     const renewals = leavesOf(world).map((leaf) => rules.renewalMs(office, leaf, nowMs));
     const next = later(world, Math.ceil(Math.min(rules.successionMs(office.current), ...renewals) - nowMs));
     if (leavesOf(next).some(({ endMs }) => endMs <= next.nowMs))
