@@ -1,53 +1,56 @@
-# Namespaces whose clusters are looked after. They have to exist. The operator gets a Role in each, which opens all its Secrets.
-# An empty list, [], means all namespaces, like watchAllNamespaces.
+# Namespaces that the operator watches. They must exist. The operator gets a Role in each, with access to all Secrets
+# there. An empty list, [], watches all namespaces, like watchAllNamespaces.
 watchNamespaces: [default]
-# All namespaces instead, with a ClusterRole: the operator can then read every Secret of the Kubernetes cluster.
+# Watch all namespaces. The operator then gets a ClusterRole and can read every Secret in the Kubernetes cluster.
 watchAllNamespaces: false
-# With watchNamespaces: refuse an upgrade that would leave a cluster in another namespace alone. On Kubernetes 1.30 and newer also warn
-# whoever applies an object of Kvorum there, and refuse to delete a namespace of the list. Turn it off where there are several operators.
+# Reject a helm upgrade that would leave an EtcdCluster outside watchNamespaces. On Kubernetes 1.30 and later, also warn
+# when a Kvorum object is applied in an unwatched namespace, and reject the deletion of a watched namespace. Disable
+# this if you run several operators.
 guardNamespaces: true
 
-# The DNS domain of this Kubernetes cluster. The members' certificates name it.
+# The DNS domain of the Kubernetes cluster, used in the members' certificates.
 clusterDomain: cluster.local
 
-# Leave the user and group ids of all pods to OpenShift. helm install detects it; helm template has to be told.
+# Let OpenShift assign the user and group IDs of all pods. helm install detects OpenShift. With helm template, set this
+# yourself.
 openShift: false
 
-# One image for the operator, the members and the Jobs of backups.
+# The image of the operator, the members and the backup Jobs.
 image:
-  # The chart of a release names that release's image. With the chart of a checkout, name one that you have built.
+  # A released chart points to the release's image. If you install from a checkout, set an image that you have built.
   repository: localhost/kvorum
-  # The chart's appVersion when empty.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:… wins over the tag.
+  # A digest (sha256:…) takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Operators; one acts, the others stand by.
+# The number of operator pods. Only the elected leader reconciles.
 replicas: 1
 leaderElection: true
 
 crds:
-  # Install and upgrade the CustomResourceDefinitions with the chart; they stay when it is uninstalled, and all clusters with them.
+  # Install and upgrade the CRDs with the chart. Uninstalling the chart keeps the CRDs and all clusters.
   install: true
 
 logLevel: info
-# Objects of one kind that are handled at the same time.
+# The maximum number of concurrent reconciles per kind.
 concurrency: 4
-# More of `kvorum-operator run --help`, such as --resync-period=5m.
+# Additional flags for the operator, such as --resync-period=5m. See `kvorum-operator run --help`.
 extraArgs: []
 extraEnv: []
 
 serviceAccount:
   create: true
-  # The release's name when empty.
+  # Defaults to the name of the operator's Deployment.
   name: ""
   annotations: {}
 
-# Lets every role that aggregates to view, edit and admin see or change Kvorum's kinds.
 rbac:
+  # Create the operator's roles and role bindings.
   create: true
+  # Add Kvorum's kinds to the built-in view, edit and admin ClusterRoles.
   aggregate: true
 
 resources:
@@ -65,17 +68,19 @@ affinity: {}
 priorityClassName: ""
 
 certManager:
-  # Allows spec.tls.issuerRef. Anybody who may write an EtcdCluster can then ask any ClusterIssuer for a CA certificate.
+  # Allow spec.tls.issuerRef. Any user who can write an EtcdCluster can then request a CA certificate from any
+  # ClusterIssuer.
   enabled: false
 
 podMonitor:
-  # Needs the CustomResourceDefinitions of the Prometheus operator. Prometheus reaches members from the namespace monitoring, from those
-  # labelled kvorum.io/monitoring=true, or as spec.access.metrics says.
+  # Create PodMonitors for the operator and the members. Requires the Prometheus Operator's CRDs. Prometheus can reach
+  # the members from the namespace monitoring and from namespaces labeled kvorum.io/monitoring=true, unless
+  # spec.access.metrics lists other sources.
   enabled: false
   labels: {}
   interval: 30s
 
 prometheusRule:
-  # An alert for certificates that were not renewed. Needs the Prometheus operator, too.
+  # Create an alert for certificates that were not renewed in time. Requires the Prometheus Operator's CRDs.
   enabled: false
   labels: {}

@@ -175,11 +175,11 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
     dryRun(server, [`--namespace=${namespace}`, "-f", join(EXAMPLES, "cluster.yaml")]);
   const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
   await waitUntil("the policies count", () => !remove(watched).isDone || undefined);
-  const warning = `does not look after namespace ${other}: add it to watchNamespaces of Helm release kvorum`;
+  const warning = `does not watch namespace ${other}: add it to watchNamespaces of Helm release kvorum`;
   const { isDone, text } = create(other);
   verdicts.check(isDone && text.includes(warning), "a cluster in another namespace is taken with a warning");
   verdicts.check(!create(watched).text.includes("Warning"), "one in a namespace of the list is taken without");
-  verdicts.check(remove(watched).text.includes("take it out of watchNamespaces"), "that namespace cannot be deleted");
+  verdicts.check(remove(watched).text.includes("remove it from watchNamespaces"), "that namespace cannot be deleted");
   verdicts.check(remove(other).isDone, "another one can");
 }
 

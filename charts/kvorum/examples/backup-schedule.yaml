@@ -1,4 +1,4 @@
-# Every night; the last week is kept, and the newest verified backup in any case.
+# A nightly backup. The last seven are kept, and the newest verified backup is always kept.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdBackupSchedule
 metadata:

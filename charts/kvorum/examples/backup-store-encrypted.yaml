@@ -1,4 +1,4 @@
-# A store whose snapshots are encrypted before they leave. Keep a copy of the key elsewhere: without it nobody opens them.
+# A store with client-side encryption. Keep a copy of the key elsewhere: you cannot restore a snapshot without it.
 #   age-keygen -o key.txt
 #   kubectl create secret generic backup-key --from-file=key.txt
 apiVersion: kvorum.io/v1alpha1

@@ -1,4 +1,4 @@
-# A bucket of an S3-compatible server, with its keys in a Secret.
+# A bucket on an S3-compatible server, with its credentials in a Secret.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -16,12 +16,12 @@ spec:
     bucket: etcd-backups
     prefix: production
     endpoint: https://s3.example.com
-    # If its certificate is of a private authority: a ConfigMap, or with kind: Secret a Secret, that has it as ca.crt.
+    # If a private CA signed the server's certificate, reference a ConfigMap (or kind: Secret) with the CA in ca.crt:
     # caCertificateRef: { name: s3-authority }
     credentialsSecretRef:
       name: s3-credentials
     # proxy: { url: "http://proxy.example.com:3128" }
-  # Where a ResourceQuota requires limits:
+  # If a ResourceQuota requires limits:
   # jobs:
   #   resources:
   #     requests: { cpu: 100m, memory: 256Mi }

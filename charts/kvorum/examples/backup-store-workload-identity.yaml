@@ -1,10 +1,10 @@
-# A bucket without keys: the Jobs run as a ServiceAccount whose role may use it.
+# A bucket without static credentials. The Jobs run as a ServiceAccount whose role has access to the bucket.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: etcd-backups
   annotations:
-    # On EKS. An association of EKS Pod Identity needs no annotation.
+    # For IAM roles for service accounts on EKS. An EKS Pod Identity association needs no annotation.
     eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/etcd-backups
 ---
 apiVersion: kvorum.io/v1alpha1

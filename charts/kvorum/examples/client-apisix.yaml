@@ -1,5 +1,6 @@
-# The part of APISIX's configuration that is about etcd, for the cluster of cluster-with-tls.yaml: mount the Secret secure-connection at
-# /etc/etcd. APISIX asks the members by JSON, which knows no user by its certificate: leave spec.auth off in a cluster for it.
+# The etcd settings of APISIX, for the cluster in cluster-with-tls.yaml. Mount the Secret secure-connection at
+# /etc/etcd. APISIX uses the JSON gateway, which does not identify users by certificate, so leave spec.auth disabled for
+# this configuration.
 apiVersion: v1
 kind: ConfigMap
 metadata:

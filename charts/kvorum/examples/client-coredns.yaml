@@ -1,4 +1,4 @@
-# A name server for example.org whose records are in the cluster of cluster-with-tls.yaml. This makes www.example.org:
+# A DNS server for example.org that reads its records from the cluster in cluster-with-tls.yaml. To add www.example.org:
 #   etcdctl put /skydns/org/example/www '{"host":"192.0.2.7"}'
 apiVersion: v1
 kind: ConfigMap

@@ -1,4 +1,5 @@
-# A Kubernetes API server that keeps its objects in the cluster of cluster-with-tls.yaml. Its own key comes first:
+# A Kubernetes API server that stores its objects in the cluster in cluster-with-tls.yaml. First create its service
+# account key:
 #   openssl genrsa -out service-account.key 2048
 #   kubectl create secret generic control-plane --from-file=service-account.key
 apiVersion: v1

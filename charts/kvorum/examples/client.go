@@ -1,4 +1,4 @@
-// A Go program that has a connection Secret mounted at /etc/etcd. The certificate is read for each connection, ca.crt once.
+// A Go client with a connection Secret mounted at /etc/etcd. It reads its certificate for each connection, and ca.crt once.
 package main
 
 import (

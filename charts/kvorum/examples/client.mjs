@@ -1,4 +1,4 @@
-// A Node.js program that has a connection Secret mounted at /etc/etcd. It reads a renewed certificate by itself.
+// A Node.js client with a connection Secret mounted at /etc/etcd. It reloads a renewed certificate automatically.
 import { readFileSync } from "node:fs";
 import { Client, KeySpace } from "@kvorum/client";
 

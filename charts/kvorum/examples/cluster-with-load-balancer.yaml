@@ -1,4 +1,4 @@
-# A cluster that clients outside of this Kubernetes reach at an address of its own, and only with a certificate of it.
+# A cluster behind a load balancer, for clients outside Kubernetes. Clients need a certificate from the cluster's CA.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster
 metadata:

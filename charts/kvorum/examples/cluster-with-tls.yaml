@@ -1,4 +1,4 @@
-# A cluster that only clients with a certificate reach, and a pod that is one: it waits until its Secret is there.
+# A cluster that requires client certificates, and a client pod. The pod starts once the connection Secret exists.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster
 metadata:

@@ -1,4 +1,4 @@
-# A cluster that asks who calls, and an application that may use its own keys, with the certificate in the Secret shop.
+# A cluster with authentication, and a user with access to its own keys. The user's certificate is in the Secret shop.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster
 metadata:

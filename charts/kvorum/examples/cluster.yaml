@@ -1,4 +1,4 @@
-# Three members with 1 GiB each, spread over nodes where there are several. Clients use the certificate in the Secret
+# Three members with 1 GiB each, spread across nodes if possible. Clients use the certificate in the Secret
 # example-connection.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster

@@ -1,4 +1,5 @@
-# The cluster `example` goes back to the data of a backup. What it has now is deleted once these serve.
+# Replaces the data of the cluster `example` with a backup. The old data is deleted once the restored cluster is
+# available.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdRestore
 metadata:

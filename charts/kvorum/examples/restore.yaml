@@ -1,4 +1,4 @@
-# A second cluster with the data of a backup.
+# Restores a backup into a new cluster.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdRestore
 metadata:

@@ -42,22 +42,22 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- end -}}
 
-{{/* What the operator only looks at, what it writes, and nothing else. */}}
+{{/* The operator's permissions in a watched namespace. */}}
 {{- define "kvorum.rules" -}}
-# What the operator does, and nothing else: test/simulation/operator/controllers/permissions.test.ts compares the two.
-# Look
+# Only the permissions that the operator uses. test/simulation/operator/controllers/permissions.test.ts checks this.
+# Read
 - apiGroups: [kvorum.io]
   resources: [etcdclusters, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores, etcdusers]
   verbs: [list, watch]
 - apiGroups: [""]
   resources: [pods, persistentvolumeclaims]
   verbs: [list, watch]
-# Make what is not there, after a look whose it is that has the name already
+# Create missing objects. get lets the operator check the owner of an existing object with the same name.
 # An adoption sets owner references, for which the admission plugin OwnerReferencesPermissionEnforcement requires delete.
 - apiGroups: [""]
   resources: [services, serviceaccounts, configmaps]
   verbs: [get, list, watch, create, patch, delete]
-# Certificates of clusters with TLS, which are looked for by the operator's label. Kubernetes cannot grant Secrets by label.
+# The clusters' TLS certificates. The operator selects them by label, but RBAC cannot restrict access by label.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get, list, watch, create, patch, delete]
@@ -79,7 +79,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 - apiGroups: [kvorum.io]
   resources: [etcdbackups]
   verbs: [get, create, patch, delete]
-# Change
+# Update
 - apiGroups: [kvorum.io]
   resources: [etcdusers]
   verbs: [patch]

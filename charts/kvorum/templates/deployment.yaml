@@ -9,7 +9,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   {{- if not .Values.leaderElection }}
-  # Without an election there must never be two.
+  # Without leader election, two operator pods must never run at the same time.
   strategy:
     type: Recreate
   {{- end }}
@@ -63,7 +63,7 @@ spec:
             - --assigned-user-ids=true
             {{- end }}
             {{- if not (include "kvorum.watchesAll" .) }}
-            - --watch-namespaces={{ join "," .Values.watchNamespaces | required "name a namespace in watchNamespaces, or set watchAllNamespaces" }}
+            - --watch-namespaces={{ join "," .Values.watchNamespaces | required "no namespace to watch: list one in watchNamespaces, or set watchAllNamespaces" }}
             {{- end }}
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}

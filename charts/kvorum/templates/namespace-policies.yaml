@@ -3,7 +3,7 @@
 {{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
 {{- if not (has .metadata.namespace $.Values.watchNamespaces) }}
-{{- fail (printf "nobody would look after EtcdCluster %s/%s: add its namespace to watchNamespaces, or set watchAllNamespaces" .metadata.namespace .metadata.name) }}
+{{- fail (printf "the operator would not watch EtcdCluster %s/%s: add its namespace to watchNamespaces, or set watchAllNamespaces" .metadata.namespace .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -11,7 +11,7 @@
 {{- $name := printf "%s.%s" (include "kvorum.fullname" .) .Release.Namespace }}
 {{- $release := printf "Helm release %s in namespace %s" .Release.Name .Release.Namespace }}
 ---
-# The operator cannot see an object in another namespace, so it cannot say in its status why nothing happens.
+# The operator cannot see objects in unwatched namespaces, so it cannot report in their status that it ignores them.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -29,9 +29,9 @@ spec:
   validations:
     - expression: {{ printf "request.namespace in %s" (toJson .Values.watchNamespaces) | quote }}
       messageExpression: >-
-        'the Kvorum operator does not look after namespace ' + request.namespace + ': add it to watchNamespaces of {{ $release }}'
+        'the Kvorum operator does not watch namespace ' + request.namespace + ': add it to watchNamespaces of {{ $release }}'
 ---
-# A namespace takes the operator's Role with it, and would then wait for ever for the operator to take its finalizers away.
+# Deleting a namespace deletes the operator's Role in it. The operator could then never remove its finalizers.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -50,8 +50,8 @@ spec:
   validations:
     - expression: "false"
       message: >-
-        the Kvorum operator looks after this namespace: first delete Kvorum's objects in it (docs/operator.md#namespaces),
-        then take it out of watchNamespaces of {{ $release }}
+        the Kvorum operator watches this namespace: first delete the Kvorum objects in it (see docs/operator/install.md#removing-a-namespace),
+        then remove it from watchNamespaces of {{ $release }}
 {{- range $policy, $action := dict "unwatched" "Warn" "watched" "Deny" }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

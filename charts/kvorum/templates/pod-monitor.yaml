@@ -45,7 +45,7 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: {{ .Values.podMonitor.interval }}
-      # etcd's mixin selects jobs whose name contains "etcd", and takes each job for one cluster.
+      # etcd's mixin selects jobs whose name contains "etcd", and treats each job as one cluster.
       relabelings:
         - action: replace
           sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_pod_label_kvorum_io_cluster]

@@ -13,7 +13,7 @@ spec:
   groups:
     - name: kvorum
       rules:
-        # A change of authority may put a renewal off until 30 days before the end.
+        # A CA rotation may delay a renewal until 30 days before expiry.
         - alert: KvorumCertificateExpiresSoon
           expr: kvorum_cluster_certificate_expiry_timestamp_seconds - time() < 28 * 86400
           for: 15m
@@ -21,5 +21,5 @@ spec:
             severity: warning
           annotations:
             summary: A certificate of EtcdCluster {{`{{ $labels.cluster }}`}} expires within 28 days.
-            description: It should have been renewed. Check that the cluster is not paused, and read its conditions.
+            description: The certificate was not renewed in time. Check that the cluster is not paused, and read its conditions. If you provide the certificate or the CA, renew it.
 {{- end }}

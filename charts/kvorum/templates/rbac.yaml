@@ -57,7 +57,7 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- end }}
 ---
-# In its own namespace: the lease by which operators are elected, and the key that permits are signed with.
+# In the operator's own namespace: the leader election Lease and the permit signing key.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -30,7 +30,7 @@ export const ownNamespaces: Scenario = {
 /** As docs/operator/install.md says, after both shorter ways have been refused. */
 async function giveUpNamespace(test: TestCase): Promise<void> {
   const deletion = (...flags: readonly string[]) => test.refusal("delete", "namespace", test.namespace, ...flags);
-  const isKept = (await deletion("--dry-run=server"))?.includes("take it out of watchNamespaces") === true;
+  const isKept = (await deletion("--dry-run=server"))?.includes("remove it from watchNamespaces") === true;
   test.check(isKept, "the namespace cannot be deleted while it is in the list");
   const upgrade = await test.operator.watch(["default"]).then(() => "done", String);
   test.check(upgrade.includes(`EtcdCluster ${test.namespace}/x`), "nor can it leave the list while it has a cluster");
