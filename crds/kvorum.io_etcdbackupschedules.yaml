@@ -20,7 +20,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Backups of a cluster at certain times.
+          description: EtcdBackupSchedule backs up a cluster on a cron schedule and deletes old backups.
           required:
             - spec
           properties:
@@ -34,7 +34,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What to back up, when, and for how long.
+              description: The cluster to back up, the schedule and the retention policy.
               required:
                 - clusterRef
                 - storeRef
@@ -48,7 +48,7 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the object, in the same namespace.
+                      description: The name of the object, in the same namespace.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -62,22 +62,22 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the object, in the same namespace.
+                      description: The name of the object, in the same namespace.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                  description: The EtcdBackupStore that the backups go to.
+                  description: The EtcdBackupStore that stores the backups.
                 schedule:
                   type: string
-                  description: When, as five cron fields (minute, hour, day of month, month, day of week) or @hourly, @daily, @weekly.
+                  description: The schedule, as five cron fields (minute, hour, day of month, month, day of week) or a macro such as @hourly, @daily or @weekly.
                   maxLength: 128
                   x-kubernetes-validations:
                     - rule: self.upperAscii().matches('^(([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/[1-9][0-9]?)?(,([*]|([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/[1-9][0-9]?)?)*|@HOURLY|@DAILY|@MIDNIGHT|@WEEKLY|@MONTHLY|@YEARLY|@ANNUALLY)$')
-                      message: schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; the time zone is spec.timeZone
+                      message: schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; set the time zone in spec.timeZone
                 timeZone:
                   type: string
-                  description: Time zone of the schedule, by its IANA name such as Europe/Berlin.
+                  description: The IANA time zone of the schedule, such as Europe/Berlin.
                   default: UTC
                   maxLength: 64
                   x-kubernetes-validations:
@@ -85,33 +85,33 @@ spec:
                       message: timeZone must be an IANA name such as UTC or Europe/Berlin
                 suspend:
                   type: boolean
-                  description: Whether no further backups are begun.
+                  description: If true, the operator starts no new backups.
                   default: false
                 immediate:
                   type: boolean
-                  description: Whether the first backup is taken as soon as this object is made, without waiting for the schedule.
+                  description: If true, the operator takes the first backup as soon as this object is created.
                   default: false
                 concurrencyPolicy:
                   type: string
-                  description: "What happens when a backup is due while another one runs: Forbid skips it."
+                  description: What to do if a backup is due while another is running. Forbid skips the new backup.
                   enum:
                     - Forbid
                   default: Forbid
                 startingDeadlineSeconds:
                   type: integer
                   format: int64
-                  description: How late a backup may begin; a later one is skipped. Any time when left out.
+                  description: How many seconds after its scheduled time a backup may still start. A later backup is skipped. If unset, there is no deadline.
                   x-kubernetes-validations:
                     - rule: self >= 10 && self <= 604800
-                      message: "startingDeadlineSeconds must be 10 to 604800: write how many seconds late a backup may begin"
+                      message: "startingDeadlineSeconds must be 10 to 604800: it is the number of seconds that a backup may start late"
                 retention:
                   type: object
-                  description: Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. The count starts again after a restore in place, a recovery or a re-creation of the cluster, and the newest verified backup from before stays until you delete it. status.retained names every backup that exists beyond the bounds.
+                  description: The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore, a recovery or a re-creation of the cluster, and the newest verified backup from before that event is kept until you delete it. status.retained lists the backups that exist beyond the limits.
                   properties:
                     keepLast:
                       type: integer
                       format: int32
-                      description: How many to keep of each cluster.
+                      description: The number of backups to keep per cluster.
                       x-kubernetes-validations:
                         - rule: self >= 1 && self <= 1000
                           message: "retention.keepLast must be 1 to 1000: the last backup is always kept"
@@ -120,27 +120,27 @@ spec:
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1m')
-                          message: retention.maxAge must be a duration of at least 1m, such as 720h for 30 days (there is no unit d)
-                      description: How long to keep them, such as 720h.
+                          message: retention.maxAge must be a duration of at least 1m, such as 720h for 30 days (the unit d is not supported)
+                      description: How long to keep backups, such as 720h.
                   x-kubernetes-validations:
                     - rule: has(self.keepLast) || has(self.maxAge)
-                      message: "retention needs a bound: write keepLast, maxAge or both, or leave retention out to keep every backup"
+                      message: "retention requires a limit: set keepLast, maxAge or both, or omit retention to keep every backup"
             status:
               type: object
-              description: What the schedule did, and what comes next.
+              description: The observed state of the schedule.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status is based on.
                 lastScheduleTime:
                   type: string
                   format: date-time
-                  description: The time of the schedule for which the last backup was begun.
+                  description: The scheduled time of the last backup that was started.
                 lastSuccessfulTime:
                   type: string
                   format: date-time
-                  description: When the last backup that succeeded was complete.
+                  description: When the last successful backup completed.
                 nextScheduleTime:
                   type: string
                   format: date-time
@@ -148,10 +148,10 @@ spec:
                 skippedRuns:
                   type: integer
                   format: int64
-                  description: "Backups that were not begun: another one ran, or it was too late."
+                  description: The number of backups skipped because another was running or the starting deadline had passed.
                 active:
                   type: array
-                  description: The backups that run.
+                  description: The backups that are running.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -164,10 +164,10 @@ spec:
                       name:
                         type: string
                         maxLength: 4096
-                        description: Name of the EtcdBackup.
+                        description: The name of the EtcdBackup.
                 retained:
                   type: array
-                  description: The backups of this schedule that exist in addition to those that spec.retention keeps; at most 256.
+                  description: The backups of this schedule that exist beyond the limits in spec.retention. Lists at most 256.
                   maxItems: 256
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -181,10 +181,10 @@ spec:
                       name:
                         type: string
                         maxLength: 4096
-                        description: Name of the EtcdBackup.
+                        description: The name of the EtcdBackup.
                       reason:
                         type: string
-                        description: "Restoring: an EtcdRestore reads it. LastVerified: no newer backup of its data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failures are counted apart. Deleting: its snapshot is being deleted."
+                        description: "Why the backup still exists. Restoring: an EtcdRestore is reading it. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted."
                         enum:
                           - Restoring
                           - LastVerified
@@ -193,7 +193,7 @@ spec:
                           - Deleting
                 conditions:
                   type: array
-                  description: What holds at the moment, one entry a type, each with its reason and since when.
+                  description: The latest observations of the object's state, one per condition type.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -209,11 +209,11 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: What the condition is about, in CamelCase.
+                        description: The type of the condition, in CamelCase.
                         maxLength: 316
                       status:
                         type: string
-                        description: "Whether it holds: True, False or Unknown."
+                        description: "The status of the condition: True, False or Unknown."
                         enum:
                           - "True"
                           - "False"
@@ -221,29 +221,29 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation that was looked at; an older one means that this condition is out of date.
+                        description: The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when the status is what it is.
+                        description: When the status last changed.
                       reason:
                         type: string
-                        description: Why, in one CamelCase word, for programs.
+                        description: A machine-readable reason for the status, in CamelCase.
                         maxLength: 128
                       message:
                         type: string
-                        description: "Why, in a sentence, for people: what is waited for."
+                        description: A human-readable explanation of the status.
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 41 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-              message: "the name of an EtcdBackupSchedule must have at most 41 characters, lower-case letters, digits and '-', and begin with a letter: its backups are named after it and the time"
+              message: "the name of an EtcdBackupSchedule must have at most 41 characters (lower-case letters, digits and '-') and start with a letter: the names of its backups consist of this name and a timestamp"
       subresources:
         status: {}
       additionalPrinterColumns:
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
-          description: What is backed up.
+          description: The cluster to back up.
         - name: Schedule
           type: string
           jsonPath: .spec.schedule
@@ -255,16 +255,16 @@ spec:
         - name: Suspend
           type: string
           jsonPath: .spec.suspend
-          description: Whether it rests.
+          description: Whether the schedule is suspended.
         - name: LastSuccess
           type: date
           jsonPath: .status.lastSuccessfulTime
-          description: The last that succeeded.
+          description: Time since the last successful backup.
         - name: Next
           type: string
           jsonPath: .status.nextScheduleTime
-          description: When the next one is due.
+          description: When the next backup is due.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time since it was made.
+          description: Time since the object was created.

@@ -13,7 +13,7 @@ export async function awaitMounted<T>(
   for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
     const found = await read();
     if (found !== undefined || waitedMs >= WAIT_MS) return found;
-    if (waitedMs === 0) log(`waiting for ${file}: the object that it comes from is not there yet`);
+    if (waitedMs === 0) log(`waiting for ${file}: its Secret or ConfigMap does not exist yet`);
     await pause(LOOK_MS);
   }
 }

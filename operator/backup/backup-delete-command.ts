@@ -16,7 +16,7 @@ export function backupDelete(flags: BackupDeleteFlags, environment: JobEnvironme
     const store = await open();
     const manifest = flags.backupUid === undefined ? undefined : await storedManifest(store, flags.key);
     if (manifest && manifest.backupUID !== flags.backupUid)
-      log(`${flags.key} is kept: an earlier EtcdBackup stored it`);
+      log(`keeping ${flags.key}: it belongs to an earlier EtcdBackup`);
     else await deleteBackup(store, flags.key);
     return { ok: true, command: "backup-delete", key: flags.key };
   });

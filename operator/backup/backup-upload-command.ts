@@ -34,10 +34,10 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
     const place = placeOfSnapshotKey(key);
     if (!place || place.backup !== backup || place.clusterUid !== clusterUid) {
       const form = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
-      throw new JobError("InvalidArguments", `--key=${key}: the key of this backup has the form ${form}`);
+      throw new JobError("InvalidArguments", `--key=${key}: the key of this backup must have the form ${form}`);
     }
     if (flags.endpoints.length === 0 && flags.dataDir === undefined)
-      throw new JobError("InvalidArguments", "--endpoint: name at least one");
+      throw new JobError("InvalidArguments", "--endpoint: specify at least one endpoint");
     const endpoints = flags.endpoints.map((endpoint) => ({ endpoint, peerUrl: peerUrlOf(endpoint, peerPort) }));
     const manifest = await takeBackup({
       place,

@@ -37,7 +37,7 @@ export async function checkSnapshot(file: DiskFile, expected: ExpectedSnapshot):
 export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): Promise<Omit<CheckedSnapshot, "facts">> {
   const [sizeBytes, sha256] = [await file.size(), await fileDigest(file)];
   if (expected.sha256 === undefined || sha256 === expected.sha256) return { sizeBytes, sha256 };
-  throw damaged(expected.name, `its SHA-256 is ${sha256}, and should be ${expected.sha256}`);
+  throw damaged(expected.name, `its SHA-256 is ${sha256}, expected ${expected.sha256}`);
 }
 
 /** The second half of `checkSnapshot`: what is in the file. */
@@ -47,19 +47,18 @@ export async function checkContent(
 ): Promise<SnapshotFacts> {
   const sizeBytes = await file.size();
   if (!(await BboltReader.isDatabase(file))) {
-    throw new JobError("Foreign", `${name} is no snapshot of etcd or Kvorum; correct the key`);
+    throw new JobError("Foreign", `${name} is not an etcd or Kvorum snapshot; correct the key`);
   }
   if (!hasTrailer(sizeBytes)) {
-    const advice =
-      'if it is whole, it was not made by "etcdctl snapshot save", which alone can be told from a damaged one';
-    throw damaged(name, `it has ${String(sizeBytes)} bytes and no hash at its end; ${advice}`);
+    const advice = 'either it is truncated or it was not created by "etcdctl snapshot save", so it cannot be verified';
+    throw damaged(name, `it has ${String(sizeBytes)} bytes and no trailing hash; ${advice}`);
   }
   try {
     await verifyTrailer(file);
     const facts = await snapshotFacts(file);
     for (const [fact, value] of Object.entries(wanted)) {
       const found = facts[fact as keyof SnapshotFacts];
-      if (found !== value) throw damaged(name, `its ${fact} is ${String(found)}, and should be ${String(value)}`);
+      if (found !== value) throw damaged(name, `its ${fact} is ${String(found)}, expected ${String(value)}`);
     }
     return facts;
   } catch (error) {
@@ -70,5 +69,5 @@ export async function checkContent(
 
 /** What is to be said of a backup that is not what was stored. */
 export function damaged(name: string, reason: string, cause?: Error): JobError {
-  return new JobError("Damaged", `${name} is damaged: ${reason}; take another backup`, { cause });
+  return new JobError("Damaged", `${name} is corrupt: ${reason}; use another backup`, { cause });
 }

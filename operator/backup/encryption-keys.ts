@@ -16,8 +16,8 @@ export interface EncryptionKeys {
 export async function encryptionKeys(world: JobWorld, file: string): Promise<EncryptionKeys> {
   const text = await awaitMounted(world, file, () => mountedText(world.disk, file));
   if (text === undefined) {
-    const advice = "make the Secret that spec.encryption.keySecretRef of the store names, with the key key.txt";
-    throw new JobError("ReferenceNotFound", `the key that backups are encrypted with is not there: ${advice}`);
+    const advice = "create the Secret named in the store's spec.encryption.keySecretRef, with the key key.txt";
+    throw new JobError("ReferenceNotFound", `the backup encryption key is missing: ${advice}`);
   }
   const identities = text
     .split("\n")
@@ -31,9 +31,6 @@ export async function encryptionKeys(world: JobWorld, file: string): Promise<Enc
   } catch {
     // The reason may hold a part of a key.
   }
-  const advice = "write into it what age-keygen prints";
-  throw new JobError(
-    "StoreInvalid",
-    `key.txt in the Secret of the store's encryption is no list of age keys: ${advice}`,
-  );
+  const advice = "set it to the output of age-keygen";
+  throw new JobError("StoreInvalid", `key.txt in the store's encryption Secret is not a list of age keys: ${advice}`);
 }

@@ -20,8 +20,8 @@ export interface FetchStoredOptions {
 
 /** What to do about files that somebody has encrypted by hand in a way that cannot be read here. */
 const ADVICE = {
-  Armored: "is encrypted as text: encrypt it without -a (--armor) of the age tool",
-  Passphrase: "is encrypted with a passphrase, which nobody can type here: encrypt it for the store's key, with age -r",
+  Armored: "is ASCII-armored, which is not supported: encrypt it with age without -a (--armor)",
+  Passphrase: "is encrypted with a passphrase, which is not supported: encrypt it for the store's key with age -r",
 } as const;
 
 /**
@@ -52,7 +52,7 @@ async function open(file: DiskFile, { expected, keyFile, world }: FetchStoredOpt
   const whose = expected.encryptedFor === undefined ? "" : ` for ${shortRecipient(expected.encryptedFor)}`;
   const sentence = `${expected.name} is encrypted${whose}`;
   if (keyFile === undefined) {
-    const advice = "name the Secret with its key in spec.encryption.keySecretRef of the store";
+    const advice = "set the store's spec.encryption.keySecretRef to the Secret that holds its key";
     throw new JobError("KeyNotFound", `${sentence}: ${advice}`);
   }
   // Most snapshots need none of this.
@@ -68,6 +68,6 @@ async function open(file: DiskFile, { expected, keyFile, world }: FetchStoredOpt
     if (!(error instanceof Error) || error instanceof DiskError) throw error;
     throw damaged(expected.name, `it cannot be decrypted (${error.message})`, error);
   }
-  const advice = "add its key to key.txt in the Secret of the store's encryption, behind the first one";
-  throw new JobError("KeyNotFound", `${sentence}, and no key of the store opens it: ${advice}`);
+  const advice = "append its key to key.txt in the store's encryption Secret";
+  throw new JobError("KeyNotFound", `${sentence}, and none of the store's keys can decrypt it: ${advice}`);
 }

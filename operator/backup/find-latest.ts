@@ -60,7 +60,7 @@ async function readable(store: ObjectStore, key: string, log: (line: string) => 
     return await storedManifest(store, key);
   } catch (error) {
     if (!(error instanceof JobError) || error.code !== "Foreign") throw error;
-    log(`passed over: ${error.message}`);
+    log(`skipped: ${error.message}`);
     return undefined;
   }
 }
@@ -79,8 +79,8 @@ function nothing(
   const whose = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
   const there =
     uids.length === 0
-      ? "correct namespace, clusterName and store"
-      : `there are some of ${uids.slice(0, OTHERS_MAX).join(", ")}: correct clusterUID, or leave it out`;
-  const what = `there is no backup of EtcdCluster ${cluster} of namespace ${namespace}${whose} in ${description}`;
+      ? "check namespace, clusterName and the store"
+      : `backups exist for the UIDs ${uids.slice(0, OTHERS_MAX).join(", ")}: correct clusterUID, or omit it`;
+  const what = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${whose} was found in ${description}`;
   return new JobError("BackupNotFound", `${what}; ${there}`);
 }

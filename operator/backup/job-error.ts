@@ -35,7 +35,7 @@ export function jobErrorOf(error: unknown): JobError {
   if (error instanceof DiskError) {
     const isFull = error.code === "ENOSPC" || error.code === "EDQUOT";
     if (!isFull) return new JobError("Unexpected", error.message, { cause: error });
-    const advice = "make room on that disk, or give it a larger one";
+    const advice = "free up space on that disk, or enlarge it";
     return new JobError("NoSpace", `${diskWords(error)}; ${advice}`, { cause: error });
   }
   return new JobError("Unexpected", error instanceof Error ? error.message : String(error), { cause: error });

@@ -8,12 +8,12 @@ import { mountedText } from "./mounted-text.ts";
 export async function mountedAuthority(world: JobWorld, file: string): Promise<string> {
   const text = await awaitMounted(world, file, () => mountedText(world.disk, file));
   if (text === undefined) {
-    const advice = "make what spec.s3.caCertificateRef of the store names, with the key ca.crt";
-    throw new JobError("ReferenceNotFound", `the authority of the store's certificate is not there: ${advice}`);
+    const advice = "create the object named in the store's spec.s3.caCertificateRef, with the key ca.crt";
+    throw new JobError("ReferenceNotFound", `the store's CA certificate is missing: ${advice}`);
   }
   if (isCertificate(text)) return text;
-  const advice = "write certificates in PEM form, each from BEGIN to END CERTIFICATE";
-  throw new JobError("StoreInvalid", `ca.crt of the store's authority is no certificate: ${advice}`);
+  const advice = "provide PEM certificates, each from BEGIN CERTIFICATE to END CERTIFICATE";
+  throw new JobError("StoreInvalid", `the store's ca.crt is not a valid certificate: ${advice}`);
 }
 
 function isCertificate(text: string): boolean {

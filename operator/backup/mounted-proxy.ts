@@ -19,7 +19,7 @@ export async function mountedProxy(world: JobWorld, flags: ProxyFlags): Promise<
   if (s3Proxy === undefined) return undefined;
   const url = URL.parse(s3Proxy);
   if (url?.protocol !== "http:" && url?.protocol !== "https:")
-    throw new JobError("InvalidArguments", "--s3-proxy is not a URL: write it as http://host:port");
+    throw new JobError("InvalidArguments", "--s3-proxy is not a URL: use the form http://host:port");
   if (folder === undefined) return { url: url.href, noProxy };
   const login = await awaitMounted(world, folder, async () => {
     const username = await mountedText(world.disk, join(folder, PROXY_KEYS.username));
@@ -29,7 +29,7 @@ export async function mountedProxy(world: JobWorld, flags: ProxyFlags): Promise<
   if (!login) {
     throw new JobError(
       "ReferenceNotFound",
-      "the proxy's login is missing: create the Secret that spec.s3.proxy.credentialsSecretRef of the store names, with the keys username and password",
+      "the proxy credentials are missing: create the Secret named in the store's spec.s3.proxy.credentialsSecretRef, with the keys username and password",
     );
   }
   url.username = encodeURIComponent(login.username);

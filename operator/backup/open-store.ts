@@ -33,7 +33,7 @@ export async function openStore(flags: StoreFlags, world: JobWorld): Promise<Obj
   if (folder !== undefined) return new VolumeStore(world.disk, folder);
   const [, bucket, path = ""] = /^s3:\/\/([^/]+)(\/.*)?$/.exec(flags.store) ?? [];
   if (bucket === undefined) {
-    throw new JobError("InvalidArguments", `--store=${flags.store}: write s3://bucket/prefix or file:///folder`);
+    throw new JobError("InvalidArguments", `--store=${flags.store}: use s3://bucket/prefix or file:///directory`);
   }
   const { s3CaFile } = flags;
   const ca = s3CaFile === undefined ? undefined : await mountedAuthority(world, s3CaFile);

@@ -9,7 +9,7 @@ export class PrefixedStore implements ObjectStore {
   constructor(store: ObjectStore, prefix: string) {
     this.#store = store;
     this.#prefix = prefix;
-    this.description = `${store.description} below ${prefix}`;
+    this.description = `${store.description} under ${prefix}`;
   }
 
   put(key: string, source: ObjectSource): Promise<{ readonly parts: number }> {

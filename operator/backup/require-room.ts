@@ -11,5 +11,5 @@ export async function requireRoom(
   const free = await freeBytes(folder);
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed`;
-  throw new JobError("NoSpace", `no room ${purpose}: ${sizes}; give the node more ephemeral storage`);
+  throw new JobError("NoSpace", `not enough disk space ${purpose}: ${sizes}; give the node more ephemeral storage`);
 }

@@ -25,7 +25,7 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
   return runJob(flags, environment, async (open, world) => {
     const { key, sha256, dataDir, clusterUid, seedPod, pod, peerHostSuffix, peerPort } = flags;
     if (pod !== seedPod) {
-      world.log(`${pod} is not the seed ${seedPod}: it gets its data from the cluster`);
+      world.log(`${pod} is not the seed pod ${seedPod}: it will receive its data from the cluster`);
       return { ok: true, command: "restore-fetch", outcome: "NotSeed" };
     }
     const peerUrl = `http://${pod}.${peerHostSuffix}:${String(peerPort)}`;
@@ -36,7 +36,7 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
       ? prepareReplacement(options, flags.seenRevision)
       : restoreFetch(options));
     if (outcome.kind === "Owned") {
-      world.log(`a member has the volume at ${dataDir} already: it is left alone`);
+      world.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);
       return { ok: true, command: "restore-fetch", outcome: "Owned" };
     }
     return { ok: true, command: "restore-fetch", outcome: "Restored", ...outcome.marker };

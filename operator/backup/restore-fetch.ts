@@ -87,7 +87,10 @@ async function checkSpace(
   const [free, needed] = [await world.freeBytes(existing), COPIES * size + RESERVED_BYTES];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
-  throw new JobError("NoSpace", `no room to restore: ${sizes}; make spec.storage.size of the new cluster larger`);
+  throw new JobError(
+    "NoSpace",
+    `not enough disk space to restore: ${sizes}; increase spec.storage.size of the new cluster`,
+  );
 }
 
 async function fetchAndRestore(
@@ -100,7 +103,7 @@ async function fetchAndRestore(
   const path = RestoreVolume.snapshotPath(options.dataFolder);
   world.log(`fetching ${key}, ${String(object.size)} bytes`);
   const checked = await fetchStored({ store, object, path, expected, keyFile, world });
-  world.log(`making the data of ${member.name} from revision ${String(checked.facts.revision)}`);
+  world.log(`creating the data directory of ${member.name} from revision ${String(checked.facts.revision)}`);
   try {
     await restoreSnapshot({
       disk: world.disk,
@@ -120,7 +123,7 @@ async function fetchAndRestore(
   } catch (error) {
     if (!(error instanceof SnapshotError)) throw error;
     const reason = error.message.replace(`snapshot ${error.file}: `, "");
-    throw new JobError("Damaged", `${expected.name} is damaged: ${reason}; take another backup`, { cause: error });
+    throw new JobError("Damaged", `${expected.name} is corrupt: ${reason}; use another backup`, { cause: error });
   }
   return checked;
 }

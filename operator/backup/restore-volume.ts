@@ -50,7 +50,7 @@ export class RestoreVolume {
     if (names.includes(RESTORING_FILE)) return { kind: "Free" };
     const strange = names.filter((name) => !BUILDING.test(name));
     if (strange.length === 0) return { kind: "Free" };
-    throw occupied(`${this.#root} holds ${strange.join(", ")}, which no restore has made`);
+    throw occupied(`${this.#root} contains ${strange.join(", ")}, which was not created by a restore`);
   }
 
   /** What the volume was filled with for that cluster; undefined if it was not. */
@@ -134,6 +134,6 @@ export class RestoreVolume {
 function occupied(reason: string): JobError {
   return new JobError(
     "VolumeOccupied",
-    `${reason}; nothing was touched. Restore into a new cluster, or delete the claim`,
+    `${reason}; nothing was changed. Restore into a new cluster, or delete the PVC`,
   );
 }

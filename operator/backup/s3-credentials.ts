@@ -21,13 +21,13 @@ export async function mountedCredentials(world: JobWorld, folder: string): Promi
   if (!keys) {
     throw new JobError(
       "ReferenceNotFound",
-      "the keys of the store are not there: make the Secret that spec.s3.credentialsSecretRef of the store names",
+      "the store's credentials are missing: create the Secret named in the store's spec.s3.credentialsSecretRef",
     );
   }
   const { accessKeyId, secretAccessKey } = keys;
   if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey };
   throw new JobError(
     "StoreRefused",
-    "the keys of the store are not whole: its Secret needs both accessKeyId and secretAccessKey, neither empty",
+    "the store's credentials are incomplete: its Secret needs non-empty accessKeyId and secretAccessKey",
   );
 }

@@ -13,28 +13,28 @@ interface Reading {
   readonly advice: string;
 }
 
-const RETRY: Reading = { fault: "Unavailable", advice: "it is tried again" };
+const RETRY: Reading = { fault: "Unavailable", advice: "the operation will be retried" };
 const CREDENTIALS: Reading = {
   fault: "AccessDenied",
-  advice: "check the keys in the store's Secret, or the role of its ServiceAccount",
+  advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
 };
 const PERMISSIONS: Reading = {
   fault: "AccessDenied",
-  advice: "allow it to the user whose keys are in the store's Secret, or to the role of its ServiceAccount",
+  advice: "grant this permission to the user in the store's Secret, or to the role of its ServiceAccount",
 };
 const REGION: Reading = { fault: "Invalid", advice: "correct the store's region and endpoint" };
 const BUCKET: Reading = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
 const ENDPOINT: Reading = { fault: "Invalid", advice: "correct the store's endpoint" };
 const CERTIFICATE: Reading = {
   fault: "Invalid",
-  advice: "name the authority that signed it in the store's caCertificateRef",
+  advice: "set the store's caCertificateRef to the CA that signed the server's certificate",
 };
-const GONE: Reading = { fault: "NotFound", advice: "correct the key, or take another backup" };
+const GONE: Reading = { fault: "NotFound", advice: "correct the key, or use another backup" };
 const THERE: Reading = {
   fault: "AlreadyExists",
-  advice: "backups are never overwritten: give the new one another name",
+  advice: "backups are never overwritten: give the new backup another name",
 };
-const FULL: Reading = { fault: "NoSpace", advice: "make room in the store" };
+const FULL: Reading = { fault: "NoSpace", advice: "free up space in the store" };
 
 /** By S3's own error codes, which servers share, and by the names that the system and the SDK give. */
 const BY_NAME: Readonly<Record<string, Reading>> = {
@@ -59,9 +59,9 @@ const BY_NAME: Readonly<Record<string, Reading>> = {
   ExpiredTokenException: CREDENTIALS,
   CredentialsProviderError: {
     fault: "AccessDenied",
-    advice: "give the store's ServiceAccount a role, or name a Secret",
+    advice: "give the store's ServiceAccount a role, or set credentialsSecretRef",
   },
-  RequestTimeTooSkewed: { fault: "Invalid", advice: "the clock of this node or of the store is wrong" },
+  RequestTimeTooSkewed: { fault: "Invalid", advice: "synchronize the clocks of this node and the S3 server" },
   NoSuchBucket: BUCKET,
   InvalidBucketName: BUCKET,
   PermanentRedirect: REGION,
@@ -93,15 +93,21 @@ const BY_NAME: Readonly<Record<string, Reading>> = {
   EHOSTUNREACH: RETRY,
   ENETUNREACH: RETRY,
   EAI_AGAIN: RETRY,
-  ERR_PROXY_TUNNEL: { fault: "Unavailable", advice: "if it stays so, check spec.s3.proxy of the store and its login" },
-  ENOTFOUND: { fault: "Unavailable", advice: "if it stays so, correct the store's endpoint" },
+  ERR_PROXY_TUNNEL: {
+    fault: "Unavailable",
+    advice: "if this persists, check the store's spec.s3.proxy and its credentials",
+  },
+  ENOTFOUND: { fault: "Unavailable", advice: "if this persists, correct the store's endpoint" },
   DEPTH_ZERO_SELF_SIGNED_CERT: CERTIFICATE,
   SELF_SIGNED_CERT_IN_CHAIN: CERTIFICATE,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: CERTIFICATE,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: CERTIFICATE,
   CERT_SIGNATURE_FAILURE: CERTIFICATE,
   CERT_HAS_EXPIRED: { fault: "Invalid", advice: "renew the certificate of the store's endpoint" },
-  ERR_TLS_CERT_ALTNAME_INVALID: { fault: "Invalid", advice: "write the store's endpoint as its certificate names it" },
+  ERR_TLS_CERT_ALTNAME_INVALID: {
+    fault: "Invalid",
+    advice: "use a host name in the store's endpoint that matches the server's certificate",
+  },
   EPROTO: ENDPOINT,
   ERR_SSL_WRONG_VERSION_NUMBER: ENDPOINT,
 };
@@ -112,9 +118,12 @@ const BY_STATUS: Readonly<Record<number, Reading>> = {
   307: REGION,
   400: { fault: "Invalid", advice: "check the store's endpoint, region and bucket" },
   401: CREDENTIALS,
-  403: { fault: "AccessDenied", advice: "check the keys in the store's Secret, or the role of its ServiceAccount" },
+  403: {
+    fault: "AccessDenied",
+    advice: "check the credentials in the store's Secret, or the role of its ServiceAccount",
+  },
   // An object that is not there has a code; this may be any web server.
-  404: { fault: "Invalid", advice: "check the store's endpoint, bucket and keys" },
+  404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
   408: RETRY,
   412: THERE,
   429: RETRY,
@@ -138,7 +147,7 @@ export function storeErrorOf(error: unknown, { description, doing }: S3Context):
 function readingOfStatus(status: number | undefined, names: readonly string[]): Reading | undefined {
   if (status === undefined) return names.includes("AggregateError") ? RETRY : undefined;
   if (status >= 500) return BY_STATUS[status] ?? RETRY;
-  return BY_STATUS[status] ?? { fault: "Unexpected", advice: "look at the store's log" };
+  return BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
 }
 
 /** The names that an error goes by, the most telling first, and the status of the answer if there was one. */

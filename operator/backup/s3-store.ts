@@ -42,7 +42,7 @@ export class S3Store implements ObjectStore {
     if (endpoint !== undefined && !/^https?:\/\/[^/]+\/?$/.test(endpoint)) {
       throw new StoreError(
         "Invalid",
-        `${this.description}: an endpoint is written as https://host or http://host:port`,
+        `${this.description}: the endpoint must have the form https://host or http://host:port`,
       );
     }
     this.#options = options;
@@ -89,15 +89,18 @@ export class S3Store implements ObjectStore {
       const { Body } = await this.#client.send(new GetObjectCommand({ Bucket: this.#options.bucket, Key: key, Range }));
       const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array();
       if (bytes.length === length) return bytes;
-      const got = `${String(bytes.length)} of ${String(length)} bytes came`;
-      throw new StoreError("Unavailable", `${this.description}: reading ${key} failed: ${got}; it is tried again`);
+      const got = `received ${String(bytes.length)} of ${String(length)} bytes`;
+      throw new StoreError(
+        "Unavailable",
+        `${this.description}: reading ${key} failed: ${got}; the operation will be retried`,
+      );
     });
   }
 
   /** By a GET of one byte: the answer to a HEAD has no words for why it is refused. */
   async head(key: string): Promise<StoredObject | undefined> {
     try {
-      return await this.#request(`looking for ${key}`, async () => {
+      return await this.#request(`looking up ${key}`, async () => {
         const place = { Bucket: this.#options.bucket, Key: key };
         const { Body, ContentRange, ContentLength } = await this.#client.send(
           new GetObjectCommand({ ...place, Range: "bytes=0-0" }),
@@ -155,8 +158,8 @@ export class S3Store implements ObjectStore {
   }
 
   #alreadyThere(key: string): StoreError {
-    const advice = "backups are never overwritten: give the new one another name";
-    return new StoreError("AlreadyExists", `${this.description}: ${key} is there already; ${advice}`);
+    const advice = "backups are never overwritten: give the new backup another name";
+    return new StoreError("AlreadyExists", `${this.description}: ${key} already exists; ${advice}`);
   }
 }
 

@@ -64,7 +64,7 @@ export class S3Upload {
   async #putInParts(): Promise<void> {
     const { client, key, world } = this.#options;
     await this.#abortLeftovers();
-    const created = await this.#request(`beginning the upload of ${key}`, () =>
+    const created = await this.#request(`starting the upload of ${key}`, () =>
       client.send(new CreateMultipartUploadCommand(this.#place)),
     );
     const UploadId = created.UploadId;
@@ -77,7 +77,9 @@ export class S3Upload {
       );
     } catch (error) {
       await client.send(new AbortMultipartUploadCommand({ ...this.#place, UploadId })).catch((reason: unknown) => {
-        world.log(`the parts of ${key} stay in the store until the next backup of this name: ${String(reason)}`);
+        world.log(
+          `the uploaded parts of ${key} remain in the store until the next backup with this name: ${String(reason)}`,
+        );
       });
       throw error;
     }
@@ -153,7 +155,7 @@ export class S3Upload {
         if (Key === key) await client.send(new AbortMultipartUploadCommand({ ...this.#place, UploadId }));
       }
     } catch (error) {
-      world.log(`earlier uploads of ${key} were not looked for: ${String(error)}`);
+      world.log(`could not check for incomplete uploads of ${key}: ${String(error)}`);
     }
   }
 

@@ -63,7 +63,7 @@ interface MetaRows {
 
 async function readMeta(reader: BboltReader, file: DiskFile): Promise<MetaRows> {
   const buckets = await reader.buckets();
-  if (!buckets.includes("meta")) throw new SnapshotError("it has no bucket meta", file.path);
+  if (!buckets.includes("meta")) throw new SnapshotError("it has no meta bucket", file.path);
   const rows: (readonly [Uint8Array, Uint8Array])[] = [];
   for await (const slice of reader.rows("meta"))
     for (const [key, value] of slice) rows.push([key.slice(), value.slice()]);
@@ -162,6 +162,6 @@ class History {
 
 function revisionOf(file: DiskFile, row: Uint8Array): RevisionKey {
   const revision = decodeRevision(row);
-  if (!revision) throw new SnapshotError("a key of bucket key is no revision", file.path);
+  if (!revision) throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
   return revision;
 }

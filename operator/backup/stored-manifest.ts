@@ -19,5 +19,5 @@ export async function storedManifest(store: ObjectStore, snapshot: string): Prom
 }
 
 function foreign(name: string, reason: string): JobError {
-  return new JobError("Foreign", `${name} is no manifest of a backup: ${reason}`);
+  return new JobError("Foreign", `${name} is not a backup manifest: ${reason}`);
 }

@@ -54,15 +54,15 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
   const key = snapshotKey(place);
   const done = await storedManifest(store, key);
   if (done && backupUid !== undefined && done.backupUID !== backupUid) {
-    const sentence = `${key} is of an earlier EtcdBackup ${place.backup}, complete at ${done.completedAt}`;
-    throw new JobError("BackupExists", `${sentence}, and is kept: write an EtcdBackup of another name`);
+    const sentence = `${key} belongs to an earlier EtcdBackup ${place.backup}, completed at ${done.completedAt}`;
+    throw new JobError("BackupExists", `${sentence}, and is kept: create an EtcdBackup with another name`);
   }
   if (done) {
     world.log(`${key} was taken at ${done.completedAt} by an earlier attempt`);
     return done;
   }
   if (await store.head(key)) {
-    world.log(`${key} was left by an attempt that did not end: it is taken again`);
+    world.log(`${key} was left by an incomplete attempt: taking the snapshot again`);
     await store.delete(key);
   }
   const keys = keyFile === undefined ? undefined : await keysIn(keyFile, world);
@@ -102,7 +102,7 @@ async function keysIn(keyFile: string, world: JobWorld): Promise<EncryptionKeys>
 
 /** In the place of the snapshot itself. */
 async function encrypt({ file }: SpooledFile, keys: EncryptionKeys, { disk, log }: JobWorld): Promise<SpooledFile> {
-  log(`encrypting it for ${shortRecipient(keys.recipient)}`);
+  log(`encrypting the snapshot for ${shortRecipient(keys.recipient)}`);
   const { encryptInPlace } = await import("./age-file.ts");
   try {
     return await encryptInPlace(disk, file, keys);
@@ -132,8 +132,8 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
   const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls);
   const stranger = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
   if (stranger) {
-    const sentence = `the members belong to cluster ${stranger.clusterId}, and should belong to ${String(clusterId)}`;
-    throw new JobError("Foreign", `${sentence}: the EtcdCluster was made anew; take a backup of the new one`);
+    const sentence = `the members belong to cluster ${stranger.clusterId}, expected ${String(clusterId)}`;
+    throw new JobError("Foreign", `${sentence}: the EtcdCluster was re-created; take a backup of the new cluster`);
   }
   const path = join(workFolder, "snapshot.db");
   const failures: string[] = [];

@@ -27,7 +27,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
   const agents = storeAgents(exchange);
   return async (properties) => {
     const webIdentityToken = await mountedText(disk, tokenFile);
-    if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `there is no token at ${tokenFile}`);
+    if (webIdentityToken === undefined) throw new JobError("InvalidArguments", `no token found at ${tokenFile}`);
     // MinIO goes by the token alone, and refuses a role that it does not know.
     const nobody = { roleArn: undefined as unknown as string };
     const requestHandler = {
@@ -41,7 +41,7 @@ export function tokenCredentials(disk: Disk, exchange: TokenExchange): Credentia
       return await ask(properties);
     } catch (error) {
       // It would read as if the store had said it. What else the error has decides what comes next.
-      if (error instanceof Error) error.message = `${stsEndpoint} gives no keys: ${error.message}`;
+      if (error instanceof Error) error.message = `${stsEndpoint} returned no credentials: ${error.message}`;
       throw error;
     }
   };

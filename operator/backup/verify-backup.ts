@@ -57,7 +57,7 @@ export function anotherBackup(
   { sha256 }: Manifest,
   wanted: string,
 ): JobError {
-  const sentence = `${key} in ${description} is another backup: its manifest says SHA-256 ${sha256}, wanted is ${wanted}`;
+  const sentence = `${key} in ${description} is a different backup: its manifest has SHA-256 ${sha256}, expected ${wanted}`;
   return new JobError("Foreign", `${sentence}; correct the key or the checksum`);
 }
 
@@ -100,6 +100,6 @@ export async function readBack(options: ReadBack): Promise<CheckedSnapshot> {
 export function missing({ description }: ObjectStore, key: string): JobError {
   return new JobError(
     "BackupNotFound",
-    `there is no ${key} in ${description}; correct the key, or take another backup`,
+    `${key} does not exist in ${description}; correct the key, or use another backup`,
   );
 }

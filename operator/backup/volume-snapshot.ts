@@ -55,7 +55,7 @@ async function read(
   const startedAt = now();
   const folder = dataFolder(root, undefined);
   const data = await readStoppedMember({ disk, folder, scratch, openStore: openLeveldownStore });
-  if (!data) throw new JobError("VolumeEmpty", "the volume holds no store of a member");
+  if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
   const logTrouble = data.logTrouble?.slice(0, TROUBLE_LENGTH_MAX);
   let spooled: SpooledFile;
   try {

@@ -28,8 +28,8 @@ export class VolumeStore implements ObjectStore {
       // A folder that is not there is no empty store: the volume is not mounted, and the backup would go with the pod.
       await this.#disk.list(this.#root);
       if (await this.#disk.exists(path)) {
-        const advice = "backups are never overwritten: give the new one another name";
-        throw new StoreError("AlreadyExists", `${this.description}: ${key} is there already; ${advice}`);
+        const advice = "backups are never overwritten: give the new backup another name";
+        throw new StoreError("AlreadyExists", `${this.description}: ${key} already exists; ${advice}`);
       }
       const folder = join(path, "..");
       await makeDurableFolder(this.#disk, folder);
@@ -58,7 +58,7 @@ export class VolumeStore implements ObjectStore {
   }
 
   async head(key: string): Promise<StoredObject | undefined> {
-    return this.#do(`looking for ${key}`, async () => {
+    return this.#do(`looking up ${key}`, async () => {
       await this.#disk.list(this.#root);
       if (!(await this.#disk.exists(this.#path(key)))) return undefined;
       return this.#withFile(key, async (file) => ({ key, size: await file.size() }));
@@ -134,7 +134,7 @@ export class VolumeStore implements ObjectStore {
   #path(key: string): string {
     const segments = key.split("/");
     if (segments.some((segment) => segment === "" || segment === "." || segment === "..")) {
-      throw new StoreError("Invalid", `${this.description}: "${key}" is no path within the volume`);
+      throw new StoreError("Invalid", `${this.description}: "${key}" is not a path within the volume`);
     }
     return join(this.#root, ...segments);
   }
@@ -152,18 +152,18 @@ export class VolumeStore implements ObjectStore {
   }
 
   #reading({ code = "", path }: DiskError): readonly [StoreFault, string] {
-    if (code === "ENOENT" && path === this.#root) return ["Invalid", "mount the claim that the store names"];
-    return READINGS[code] ?? ["Unavailable", "it is tried again"];
+    if (code === "ENOENT" && path === this.#root) return ["Invalid", "mount the store's PVC"];
+    return READINGS[code] ?? ["Unavailable", "the operation will be retried"];
   }
 }
 
 const READINGS: Readonly<Record<string, readonly [StoreFault, string]>> = {
-  ENOENT: ["NotFound", "correct the key, or take another backup"],
-  ENOTDIR: ["Invalid", "a file is where a folder has to be"],
-  EISDIR: ["Invalid", "a folder is where a file has to be"],
-  EACCES: ["AccessDenied", "let the pod's group write to the volume"],
-  EPERM: ["AccessDenied", "let the pod's group write to the volume"],
-  EROFS: ["AccessDenied", "mount the volume so that it can be written"],
-  ENOSPC: ["NoSpace", "make room on the volume"],
-  EDQUOT: ["NoSpace", "make room on the volume"],
+  ENOENT: ["NotFound", "correct the key, or use another backup"],
+  ENOTDIR: ["Invalid", "a file exists where a directory is expected"],
+  EISDIR: ["Invalid", "a directory exists where a file is expected"],
+  EACCES: ["AccessDenied", "give the pod's group write access to the volume"],
+  EPERM: ["AccessDenied", "give the pod's group write access to the volume"],
+  EROFS: ["AccessDenied", "mount the volume read-write"],
+  ENOSPC: ["NoSpace", "free up space on the volume"],
+  EDQUOT: ["NoSpace", "free up space on the volume"],
 };

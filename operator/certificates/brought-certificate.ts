@@ -31,7 +31,7 @@ export function broughtFlaw(
   nowMs: number,
 ): string | undefined {
   const certificate = certificateIn(brought);
-  if (!certificate) return "tls.crt holds no certificate";
+  if (!certificate) return "tls.crt contains no certificate";
   return (
     keyFlaw(brought, certificate) ??
     trustFlaw(brought, nowMs) ??
@@ -52,9 +52,9 @@ const ownChains = new WeakMap<SecretData, readonly X509Certificate[] | undefined
 function trustFlaw(data: SecretData, nowMs: number): string | undefined {
   if (!ownChains.has(data)) ownChains.set(data, chainOf(data, data));
   const chain = ownChains.get(data);
-  if (!chain) return "no self-signed authority in ca.crt vouches for it (intermediates belong into tls.crt, behind it)";
+  if (!chain) return "it does not chain to a self-signed CA in ca.crt (append intermediate CAs to tls.crt)";
   for (const [at, { validFromDate, validToDate }] of chain.entries()) {
-    const who = at === 0 ? "it" : "its authority";
+    const who = at === 0 ? "it" : "its CA";
     if (nowMs > validToDate.getTime()) return `${who} expired at ${validToDate.toISOString()}`;
     if (nowMs < validFromDate.getTime()) return `${who} is not valid before ${validFromDate.toISOString()}`;
   }
@@ -85,8 +85,10 @@ function nameFlaw(
 ): string | undefined {
   const name = [certificate.toLegacyObject().subject.CN ?? ""].flat().at(-1) ?? "";
   if (purpose === "Connection")
-    return reserved.includes(name) ? `its common name "${name}" would open the peer ports to applications` : undefined;
-  return name === commonName ? undefined : `its common name is "${name}", and has to be "${commonName}"`;
+    return reserved.includes(name)
+      ? `its common name "${name}" would give applications access to the peer ports`
+      : undefined;
+  return name === commonName ? undefined : `its common name is "${name}", but must be "${commonName}"`;
 }
 
 /** One that names no purposes is good for all. */
@@ -102,5 +104,5 @@ function hostFlaw(certificate: X509Certificate, { hosts }: WantedCertificate): s
   const lacking = hostNames(hosts).filter(
     (host) => !named.includes(host) && certificate.checkHost(host, { subject: "never" }) === undefined,
   );
-  return lacking.length === 0 ? undefined : `it does not name ${lacking.join(", ")}`;
+  return lacking.length === 0 ? undefined : `its subject alternative names lack ${lacking.join(", ")}`;
 }

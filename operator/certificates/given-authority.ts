@@ -28,8 +28,9 @@ export function endsSoon(own: SecretData | undefined, nowMs: number): boolean {
 export function givenFlaw(given: SecretData | undefined, wanted: WantedCertificate, nowMs: number): string | undefined {
   const certificate = certificateIn(given);
   const judged = judgeCertificate(given, wanted, { authority: undefined, nowMs });
-  if (!certificate || !judged) return "tls.crt has no certificate";
-  if (judged.expiryMs < nowMs + CERTIFICATE_MS) return "it ends within a year, and so would all that it signs";
+  if (!certificate || !judged) return "tls.crt contains no certificate";
+  if (judged.expiryMs < nowMs + CERTIFICATE_MS)
+    return "it expires within a year, and so would every certificate that it signs";
   if (judged.flaw !== undefined) return judged.flaw;
   if (certificate.validFromDate.getTime() > nowMs) return "it is not valid yet";
   return isIssuedBy(certificate, certificate) ? limitFlaw(certificate) : undefined;
@@ -38,10 +39,11 @@ export function givenFlaw(given: SecretData | undefined, wanted: WantedCertifica
 /** Left unchecked, members would refuse each other months later, at the first renewal. */
 function limitFlaw(certificate: X509Certificate): string | undefined {
   const { constraints, purposes = [SERVER, CLIENT] } = readCertificate(certificate);
-  if (constraints) return "it has name constraints, and the members' names and addresses change";
+  if (constraints)
+    return "it has name constraints, which are not supported because the members' names and addresses change";
   return purposes.includes(SERVER) && purposes.includes(CLIENT)
     ? undefined
-    : "its extended key usage must allow servers and clients";
+    : "its extended key usage must allow server auth and client auth";
 }
 
 /** Whether the cluster's authority is the one that the user has brought. */

@@ -77,7 +77,7 @@ async function newCertificate(wanted: WantedCertificate, options: IssueOptions):
   const signer = signerOf(authority, nowMs);
   const [certificate = "", key = ""] = [secretText(signer, "tls.crt"), secretText(signer, "tls.key")];
   const office = officeIn(authority);
-  if (!office) throw new Error(`there is no authority to sign ${wanted.secret}`);
+  if (!office) throw new Error(`no CA is available to sign ${wanted.secret}`);
   const notAfter = new Date(expiryMs(office, nowMs));
   const isClientOnly = wanted.purpose !== "Members";
   const issued = await issueCertificate({ ...request, notAfter, isClientOnly, issuer: { certificate, key } });

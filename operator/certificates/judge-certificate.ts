@@ -8,7 +8,7 @@ import { certificateIn, keyFlaw, secretText, type SecretData } from "./secret-da
 import { officeIn } from "./succession.ts";
 
 /** The flaw of a certificate that is good but for hosts that it does not name. */
-export const OTHER_HOSTS = "it is for other hosts";
+export const OTHER_HOSTS = "it does not cover all required hosts";
 
 /** A certificate that there is. */
 export interface JudgedCertificate {
@@ -42,7 +42,7 @@ export function judgeCertificate(
   const dueMs = isAuthority ? successionMs(leaf) : renewalMs(office, leaf, nowMs);
   const found =
     nowMs >= dueMs
-      ? "it is time to renew it"
+      ? "it is due for renewal"
       : (keyFlaw(data, certificate) ??
         (isAuthority ? authorityFlaw(data, certificate) : leafFlaw(data, certificate, wanted)));
   const hostsWait = office !== undefined && nowMs < replaceableMs(office, leaf, nowMs);
@@ -52,7 +52,7 @@ export function judgeCertificate(
 }
 
 function authorityFlaw(data: SecretData | undefined, { ca }: X509Certificate): string | undefined {
-  return ca && signingAlgorithm(secretText(data, "tls.key") ?? "") ? undefined : "it cannot vouch for others";
+  return ca && signingAlgorithm(secretText(data, "tls.key") ?? "") ? undefined : "it cannot sign certificates";
 }
 
 /** One of a former authority is good until it is renewed: everybody still trusts that one. */
@@ -61,8 +61,8 @@ function leafFlaw(
   certificate: X509Certificate,
   wanted: WantedCertificate,
 ): string | undefined {
-  if (leafIn(data)?.issuers.length === 0) return "no authority that it names has signed it";
-  if (certificate.subject !== subjectOf(wanted)) return "it is for another name";
+  if (leafIn(data)?.issuers.length === 0) return "it is not signed by a CA in its ca.crt";
+  if (certificate.subject !== subjectOf(wanted)) return "its subject does not match";
   // Names that are no longer wanted go with its renewal: nodes and their addresses come and go.
   const named = new Set(namesIn(certificate));
   return hostNames(wanted.hosts).every((host) => named.has(host)) ? undefined : OTHER_HOSTS;

@@ -64,9 +64,9 @@ export function keyFlaw(data: SecretData | undefined, certificate: X509Certifica
   try {
     const isItsKey = certificate.checkPrivateKey(createPrivateKey(secretText(data, "tls.key") ?? ""));
     if (data && isItsKey) keyOwners.set(data, certificate);
-    return isItsKey ? undefined : "the key is another certificate's";
+    return isItsKey ? undefined : "the private key does not match the certificate";
   } catch {
-    return "the key cannot be read";
+    return "the private key cannot be parsed";
   }
 }
 

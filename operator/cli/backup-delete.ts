@@ -6,7 +6,7 @@ import type { Terminal } from "./terminal.ts";
 /** `kvorum-operator backup-delete`: the work of a Job that removes a backup from its store. */
 export function addBackupDeleteCommand(program: Command, terminal: Terminal): void {
   const command = program.command("backup-delete").description("delete a stored snapshot and its manifest");
-  command.option("--backup-uid <uid>", "keep the snapshot if its manifest names another EtcdBackup");
+  command.option("--backup-uid <uid>", "keep the snapshot if its manifest belongs to a different EtcdBackup");
   addStoreFlags(command).action(async (flags: BackupDeleteFlags) => {
     const { backupDelete } = await import("../backup/backup-delete-command.ts");
     await runWork(backupDelete, flags, terminal);

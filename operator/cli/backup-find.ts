@@ -5,11 +5,11 @@ import type { Terminal } from "./terminal.ts";
 
 /** `kvorum-operator backup-find`: the work of a Job that looks for the newest backup of a cluster. */
 export function addBackupFindCommand(program: Command, terminal: Terminal): void {
-  const command = program.command("backup-find").description("find the newest backup of a cluster in a store");
+  const command = program.command("backup-find").description("find the latest backup of a cluster in a store");
   addPlaceFlags(command)
-    .requiredOption("--namespace <name>", "namespace that the cluster was in")
-    .requiredOption("--cluster <name>", "name that the cluster had")
-    .option("--cluster-uid <uid>", "uid of the EtcdCluster, if there were several of that name")
+    .requiredOption("--namespace <name>", "namespace of the cluster that was backed up")
+    .requiredOption("--cluster <name>", "name of the cluster that was backed up")
+    .option("--cluster-uid <uid>", "UID of the EtcdCluster, if several clusters have had that name")
     .action(async (flags: BackupFindFlags) => {
       const { backupFind } = await import("../backup/backup-find-command.ts");
       await runWork(backupFind, flags, terminal);

@@ -15,18 +15,18 @@ type Given = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls"> & {
 export function addBackupUploadCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("backup-upload")
-    .description("take a snapshot from a healthy follower, store it, read it back, and write its manifest");
+    .description("take a snapshot from a healthy follower, upload and verify it, and write its manifest");
   addStoreFlags(command)
-    .option("--endpoint <urls>", "client URLs of members with commas between", "")
-    .option("--data-dir <folder>", "instead of these: the volume of a member that does not run")
+    .option("--endpoint <urls>", "comma-separated client URLs of the members", "")
+    .option("--data-dir <folder>", "read the volume of a stopped member instead of using --endpoint")
     .requiredOption("--backup <name>", "name of the EtcdBackup")
-    .option("--backup-uid <uid>", "its uid: what another one of that name has stored is not taken for its own")
-    .requiredOption("--cluster-uid <uid>", "uid of the EtcdCluster")
-    .option("--cluster-id <hex>", "id of the cluster that the members must have")
-    .option("--alone", "take the member as it is: it may have no quorum behind it")
-    .option("--peer-port <port>", "where members tell their release", "2380")
-    .option("--tls-folder <folder>", "where ca.crt, tls.crt and tls.key are, for endpoints with https")
-    .option("--work-folder <folder>", "where the snapshot lies on its way", WORK_FOLDER)
+    .option("--backup-uid <uid>", "UID of the EtcdBackup, to distinguish it from an earlier one with the same name")
+    .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
+    .option("--cluster-id <hex>", "expected cluster ID of the members")
+    .option("--alone", "take the snapshot even if the member has no quorum")
+    .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
+    .option("--tls-folder <folder>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
+    .option("--work-folder <folder>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
     .action(async (flags: Given) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");

@@ -7,11 +7,11 @@ import type { Terminal } from "./terminal.ts";
 export function addBackupVerifyCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("backup-verify")
-    .description("read a stored snapshot to its end and compare it with its manifest");
+    .description("read a stored snapshot and verify it against its manifest");
   addStoreFlags(command)
-    .option("--sha256 <hex>", "checksum that its bytes must have")
-    .option("--work-folder <folder>", "where the snapshot lies while it is read", WORK_FOLDER)
-    .option("--keep-folder <folder>", "where it stays under its key, decrypted, for a restore")
+    .option("--sha256 <hex>", "expected SHA-256 checksum of the snapshot")
+    .option("--work-folder <folder>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
+    .option("--keep-folder <folder>", "directory in which to keep the decrypted snapshot, under its key, for a restore")
     .action(async (flags: BackupVerifyFlags) => {
       const { backupVerify } = await import("../backup/backup-verify-command.ts");
       await runWork(backupVerify, flags, terminal);

@@ -59,7 +59,7 @@ async function read(folder: string, file: string): Promise<string> {
     return await readFile(path, "utf8");
   } catch (cause) {
     throw new ConnectionError(
-      `${path} cannot be read: the pod needs its service account's token (automountServiceAccountToken), or --kubeconfig`,
+      `${path} cannot be read: enable automountServiceAccountToken for the pod, or use --kubeconfig`,
       { cause },
     );
   }

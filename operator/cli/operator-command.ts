@@ -55,7 +55,7 @@ function explain(error: unknown, { err }: Terminal): number {
   if (error instanceof CommanderError) {
     if (error.exitCode === 0) return 0;
     if (error.code !== "commander.help") {
-      err(`Error: ${error.message.replace(/^error: /, "")}\nRun "kvorum-operator --help" for what there is.\n`);
+      err(`Error: ${error.message.replace(/^error: /, "")}\nRun "kvorum-operator --help" for usage.\n`);
     }
     return EXIT_USAGE;
   }
@@ -78,7 +78,7 @@ function addVersionCommand(program: Command, { out }: Terminal): void {
 function addFailpointsCommand(program: Command, { out }: Terminal): void {
   program
     .command("failpoints")
-    .description("list where tests can end, break or hold it: KVORUM_FAILPOINTS=NAME[:exit|:error|:pause=MS],…")
+    .description("list the failpoints for tests: KVORUM_FAILPOINTS=NAME[:exit|:error|:pause=MS],…")
     .action(() => {
       const width = Math.max(...Object.keys(FAILPOINTS).map((name) => name.length));
       for (const [name, meaning] of Object.entries(FAILPOINTS)) out(`${name.padEnd(width)}  ${meaning}\n`);

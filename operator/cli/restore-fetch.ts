@@ -10,21 +10,22 @@ type Given = Omit<RestoreFetchFlags, "peerPort" | "pod"> & { readonly peerPort: 
 export function addRestoreFetchCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command("restore-fetch")
-    .description("fill the volume of a new cluster's first member with a stored snapshot, once");
+    .description("restore a stored snapshot to the volume of a new cluster's first member");
   addStoreFlags(command)
-    .requiredOption("--data-dir <folder>", "where the member's volume is mounted")
-    .requiredOption("--cluster-uid <uid>", "uid of the EtcdCluster that is made")
-    .requiredOption("--seed-pod <name>", "the pod whose volume it is; in any other one there is nothing to do")
-    .requiredOption("--peer-host-suffix <suffix>", "what a pod's name is followed by in its host name")
-    .option("--sha256 <hex>", "checksum that the snapshot's bytes must have")
-    .option("--replace", "make the data beside those that are in the volume; a permit puts them in their place")
-    .option("--pod <name>", "this pod (default: POD_NAME)")
+    .requiredOption("--data-dir <folder>", "mount path of the member's volume")
+    .requiredOption("--cluster-uid <uid>", "UID of the target EtcdCluster")
+    .requiredOption("--seed-pod <name>", "pod that owns the volume; the command does nothing in any other pod")
+    .requiredOption("--peer-host-suffix <suffix>", "suffix that follows the pod name in a member's host name")
+    .option("--sha256 <hex>", "expected SHA-256 checksum of the snapshot")
+    .option("--replace", "restore next to the existing data; a later permit activates the restored data")
+    .option("--pod <name>", "name of this pod (default: POD_NAME)")
     .option("--peer-port <port>", "port of the member's peer URL", "2380")
     .action(async (flags: Given) => {
       const pod = flags.pod ?? process.env["POD_NAME"] ?? "";
-      if (pod === "") command.error("error: --pod has to be set, or POD_NAME");
+      if (pod === "") command.error("error: --pod or POD_NAME is required");
       const seenRevision = Number(process.env[SEEN_REVISION_VARIABLE] ?? 0);
-      if (!Number.isSafeInteger(seenRevision)) command.error(`error: ${SEEN_REVISION_VARIABLE} has to be a revision`);
+      if (!Number.isSafeInteger(seenRevision))
+        command.error(`error: ${SEEN_REVISION_VARIABLE} must be a revision number`);
       const { restoreFetchInPod } = await import("../backup/restore-fetch-command.ts");
       await runWork(restoreFetchInPod, { ...flags, pod, seenRevision, peerPort: Number(flags.peerPort) }, terminal);
     });

@@ -11,11 +11,11 @@ import { runOperator } from "./run-operator.ts";
 export function addRunCommand(program: Command): void {
   const run = program
     .command("run")
-    .description("look after the EtcdClusters of a Kubernetes cluster, until SIGTERM")
+    .description("run the operator until it receives SIGTERM")
     .allowExcessArguments(false)
     .addHelpText(
       "after",
-      "\nEvery flag can also be set as an environment variable, --log-level as KVORUM_OPERATOR_LOG_LEVEL.",
+      "\nEvery flag can also be set as an environment variable, such as KVORUM_OPERATOR_LOG_LEVEL for --log-level.",
     );
   for (const option of OPTIONS) run.option(flagsOf(option), helpOf(option));
   run.action(async (_flags: unknown, command: Command) => {
@@ -23,7 +23,7 @@ export function addRunCommand(program: Command): void {
     armFailpoints(process.env["KVORUM_FAILPOINTS"]);
     if (config.image === "") {
       throw new ConfigError(
-        `--image has to be set, or ${environmentName({ name: "image" })}: the image that members run, which is the operator's own`,
+        `--image or ${environmentName({ name: "image" })} is required: set it to the operator's own image, which the members also run`,
       );
     }
     const connection = await chooseConnection(config, process.env);

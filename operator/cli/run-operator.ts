@@ -50,12 +50,12 @@ export async function runOperator(start: OperatorStart): Promise<void> {
   });
   const listening = (await health.start()).map(({ address, port }) => `${address}:${String(port)}`);
   const about = { version: OPERATOR_VERSION, server: connection.server, namespace, identity, listening };
-  logger.info("kvorum-operator starts", about);
+  logger.info("starting kvorum-operator", about);
   if (elector) elector.start();
   else leading.resolve();
   const isLeading = await Promise.race([leading.promise.then(() => true), stopSignal.then(() => false)]);
   if (isLeading) controllers = await startControllers(parts);
-  logger.info("kvorum-operator stops", { signal: await stopSignal });
+  logger.info("stopping kvorum-operator", { signal: await stopSignal });
   await controllers?.stop(config.shutdownGrace);
   await parts.events.flush();
   // Last, when nothing acts any more: another operator begins at once.
@@ -76,7 +76,7 @@ function partsOf(
     clock: systemClock,
     instance: identity,
     onDropped: ({ reason, regarding }, why) =>
-      logger.debug("an event is not written", { event: reason, object: regarding.metadata.name, why }),
+      logger.debug("dropped an event", { event: reason, object: regarding.metadata.name, why }),
   });
   const clusterMetrics = new ClusterMetrics(registry);
   const world = { clock: systemClock, random: Math.random, isLeader };
@@ -108,12 +108,12 @@ function electorOf(
     identity: `${identity}_${randomUUID()}`,
     onAcquired: () => {
       metrics.leading(true);
-      logger.info("this operator is the leader");
+      logger.info("acquired the leader lease");
       onAcquired();
     },
     onLost: (reason) => {
       // Whatever is under way has to end now: another operator may be acting already.
-      logger.error("this operator is not the leader any more and ends", { reason });
+      logger.error("lost the leader lease; exiting", { reason });
       process.exit(1);
     },
     onProblem: (problem, error) => logger.warn(problem, { error }),
@@ -138,7 +138,7 @@ function nextStopSignal(): Promise<NodeJS.Signals> {
 function endAtBugs(logger: Logger): void {
   const end = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : undefined;
-    logger.error("the operator ends: a bug, or a system that cannot be trusted", { error, stack });
+    logger.error("unexpected error; exiting", { error, stack });
     process.exit(1);
   };
   process.on("uncaughtException", end);

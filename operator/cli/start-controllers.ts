@@ -16,7 +16,9 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
   const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey));
   const ownNamespace = await podNamespace();
   if (ownNamespace === undefined)
-    logger.warn("this operator runs in no pod: it leaves NetworkPolicies as they are, and new clusters get none");
+    logger.warn(
+      "the operator is not running in a pod: existing NetworkPolicies are not updated, and new clusters get none",
+    );
   const informers = new Informers({
     client,
     namespaces: config.watchNamespaces.length > 0 ? config.watchNamespaces : undefined,

@@ -9,35 +9,29 @@ import type { Terminal } from "./terminal.ts";
  * runs: the operator, which is the same program, has no use for an S3 client and a database in its memory.
  */
 export function addStoreFlags(command: Command): Command {
-  return addPlaceFlags(command).requiredOption("--key <key>", "the snapshot's key within the store, below its prefix");
+  return addPlaceFlags(command).requiredOption("--key <key>", "key of the snapshot, relative to the store's prefix");
 }
 
 /** The same for a command that is about no certain snapshot. */
 export function addPlaceFlags(command: Command): Command {
   return command
-    .requiredOption("--store <url>", "the store: s3://bucket/prefix or file:///folder")
-    .option("--s3-endpoint <url>", "URL of the S3 server; AWS when left out")
+    .requiredOption("--store <url>", "URL of the store: s3://bucket/prefix or file:///directory")
+    .option("--s3-endpoint <url>", "URL of the S3 server (default: AWS)")
     .option("--s3-region <region>", "region of the bucket")
-    .option("--s3-force-path-style", "put the bucket into the path of a URL, not into its host name")
-    .option("--s3-ca-file <file>", "authority of the S3 server's certificate, if it is a private one")
-    .option("--s3-credentials-folder <folder>", "where the files accessKeyId and secretAccessKey are")
-    .option("--s3-sts-endpoint <url>", "server that gives keys for a token")
-    .option("--s3-token-file <file>", "where that token is")
+    .option("--s3-force-path-style", "use path-style URLs instead of virtual-hosted-style URLs")
+    .option("--s3-ca-file <file>", "private CA that signed the S3 server's certificate")
+    .option("--s3-credentials-folder <folder>", "directory with the files accessKeyId and secretAccessKey")
+    .option("--s3-sts-endpoint <url>", "URL of an STS server that exchanges a token for credentials")
+    .option("--s3-token-file <file>", "file with the token for the STS server")
     .option("--s3-proxy <url>", "HTTP proxy for the S3 and STS servers")
-    .option("--s3-no-proxy <hosts>", "hosts to reach without the proxy, with commas between")
-    .option("--s3-proxy-credentials-folder <folder>", "where the proxy's files username and password are")
-    .option("--encryption-key-file <file>", "keys as age-keygen writes them: the first one encrypts, all decrypt")
-    .option(
-      "--result-file <file>",
-      "where the result goes besides the log (default: a container's termination message)",
-    )
+    .option("--s3-no-proxy <hosts>", "comma-separated hosts that bypass the proxy")
+    .option("--s3-proxy-credentials-folder <folder>", "directory with the files username and password for the proxy")
+    .option("--encryption-key-file <file>", "file with age keys: the first encrypts, and all can decrypt")
+    .option("--result-file <file>", "file that receives the result (default: the container's termination message)")
     .allowExcessArguments(false)
     .addHelpText(
       "after",
-      `
-Without --s3-credentials-folder the keys of a bucket are looked for as AWS' own tools do: a pod's role, a profile, AWS_ACCESS_KEY_ID.
-The last line is the result as JSON: {"ok":true,…} or {"ok":false,"error":{"code","message","retryable"}}.
-Exit codes: 0 done; 1 another try may help; 2 only a person can help.`,
+      '\nWithout --s3-credentials-folder, the AWS default credential chain applies: a pod\'s role, a profile, or AWS_ACCESS_KEY_ID.\nThe last line of output is the result as JSON: {"ok":true,…} or {"ok":false,"error":{"code","message","retryable"}}.\nExit codes: 0 success; 1 failure that a retry may fix; 2 failure that needs manual intervention.',
     );
 }
 

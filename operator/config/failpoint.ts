@@ -48,7 +48,7 @@ export function parseFailpoints(text: string): ReadonlyMap<FailpointName, Failpo
   for (const part of text.split(",")) {
     const [name = "", action = "exit"] = part.trim().split(":");
     if (!isFailpoint(name)) {
-      throw new ConfigError(`KVORUM_FAILPOINTS: there is no failpoint "${name}": see "kvorum-operator failpoints"`);
+      throw new ConfigError(`KVORUM_FAILPOINTS: unknown failpoint "${name}": see "kvorum-operator failpoints"`);
     }
     points.set(name, parseAction(name, action));
   }
@@ -59,7 +59,9 @@ function parseAction(name: string, text: string): FailpointAction {
   if (text === "exit" || text === "error") return { kind: text };
   const ms = /^pause=(\d+)$/.exec(text)?.[1];
   if (ms !== undefined) return { kind: "pause", ms: Number(ms) };
-  throw new ConfigError(`KVORUM_FAILPOINTS: ${name} can exit, error or pause=MILLISECONDS, not "${text}"`);
+  throw new ConfigError(
+    `KVORUM_FAILPOINTS: the action of ${name} must be exit, error or pause=MILLISECONDS, not "${text}"`,
+  );
 }
 
 function isFailpoint(name: string): name is FailpointName {

@@ -70,13 +70,13 @@ export function parseOption(option: Option, text: string): Parsed {
 function parseDomain(text: string): Parsed {
   const value = text.replace(/\.$/, "");
   const isName = value.split(".").every((label) => /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(label));
-  return isName ? { value } : { problem: "must be a DNS name in lower case, such as cluster.local" };
+  return isName ? { value } : { problem: "must be a lower-case DNS name, such as cluster.local" };
 }
 
 function parseList(text: string): Parsed {
   const items = text.split(",").map((item) => item.trim());
   if (text.trim() === "") return { value: [] };
-  if (items.includes("")) return { problem: "must be names with commas between, such as team-a,team-b" };
+  if (items.includes("")) return { problem: "must be a comma-separated list of names, such as team-a,team-b" };
   return { value: [...new Set(items)] };
 }
 
@@ -98,6 +98,6 @@ function parseAddress(text: string): Parsed {
   if (text === "0") return { value: undefined };
   const [, bracketed, plain = "", digits = ""] = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(text) ?? [];
   const port = Number(digits);
-  if (digits === "" || port > 65_535) return { problem: "must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 for none" };
+  if (digits === "" || port > 65_535) return { problem: "must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it" };
   return { value: { host: bracketed ?? plain, port } };
 }

@@ -79,7 +79,7 @@ export class Controllers {
 
   /** Why the controllers are not ready, or undefined if they are. */
   problem(): string | undefined {
-    return this.#world.informers.hasSynced ? undefined : "the caches are not filled yet";
+    return this.#world.informers.hasSynced ? undefined : "the caches have not synced yet";
   }
 
   /** Starts no new reconciles. Resolves when the running ones have finished, at the latest soon after `graceMs`. */
@@ -105,7 +105,7 @@ function queueOf(
     observer: metrics.controller(name),
     onError: (key, error, failures, retryMs) => {
       const level = failures > QUIET_FAILURES ? "warn" : isFault(error, "Conflict", "NotFound") ? "debug" : "info";
-      logger[level]("a reconciliation failed and comes again", { controller: name, key, error, failures, retryMs });
+      logger[level]("reconcile failed; retrying", { controller: name, key, error, failures, retryMs });
     },
   });
 }

@@ -22,6 +22,7 @@ export async function findOwn<T extends KubeObject>(
   const isFormer = found.metadata.ownerReferences?.some(({ kind: ownerKind, name }) => {
     return ownerKind === owner.kind && name === owner.metadata.name;
   });
-  if (isFormer) throw new FormerObjectError(`${kind.kind} ${place.name} of the former ${owner.kind} is still to go`);
+  if (isFormer)
+    throw new FormerObjectError(`waiting for ${kind.kind} ${place.name} of the previous ${owner.kind} to be deleted`);
   throw new ForeignObjectError(kind.kind, place.name, owner.kind);
 }

@@ -4,8 +4,7 @@ export class ForeignObjectError extends Error {
 
   constructor(kind: string, name: string, ownerKind = "EtcdCluster") {
     super(
-      `${kind} ${name} exists already and does not belong to this ${ownerKind}, so it is not touched: ` +
-        `delete it if nobody needs it, or make an ${ownerKind} with another name`,
+      `${kind} ${name} already exists and does not belong to this ${ownerKind}, so the operator leaves it unchanged: delete it if it is unused, or create an ${ownerKind} with another name`,
     );
   }
 }

@@ -21,7 +21,7 @@ export function refusalOf(error: unknown, step: Step): RefusalWords | undefined 
   // The status was written just before, so it is not the server that is away.
   if (!isRefusal(error)) return undefined;
   const words = error.message.length > WORDS_MAX ? `${error.message.slice(0, WORDS_MAX)}…` : error.message;
-  return { reason: "ObjectRefused", message: `the API server refuses to ${words}${adviceOn(step)}` };
+  return { reason: "ObjectRefused", message: `the API server rejected the request to ${words}${adviceOn(step)}` };
 }
 
 /** Whether a write was turned down. A webhook that does not answer shows as an error of the server, or as a time-out. */
@@ -33,5 +33,5 @@ export function isRefusal(error: unknown): error is KubeError {
 
 function adviceOn(step: Step): string {
   const isGrowth = step.kind === "ApplyObject" && step.object === "PersistentVolumeClaim";
-  return isGrowth ? " (to take the wish back, write the former spec.storage.size)" : "";
+  return isGrowth ? " (to cancel the expansion, revert spec.storage.size)" : "";
 }

@@ -19,9 +19,9 @@ const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
 /** Looks at a user and its role, as a quorum has them. */
 export async function readAccount({ auth }: Client, { user, role }: AccountNames): Promise<EtcdResult<UserAccount>> {
-  const foundRole = await resultOf(`looking at role ${role}`, auth.roleGet({ role }, OPTIONS));
+  const foundRole = await resultOf(`reading role ${role}`, auth.roleGet({ role }, OPTIONS));
   if (!foundRole.ok && foundRole.failure.kind !== "NotFound") return foundRole;
-  const foundUser = await resultOf(`looking at user ${user}`, auth.userGet({ name: user }, OPTIONS));
+  const foundUser = await resultOf(`reading user ${user}`, auth.userGet({ name: user }, OPTIONS));
   if (!foundUser.ok && foundUser.failure.kind !== "NotFound") return foundUser;
   return succeeded({
     permissions: foundRole.ok
@@ -63,30 +63,30 @@ function callFor(
 ): ChangeCall {
   switch (change.kind) {
     case "AddRole":
-      return { doing: `making role ${role}`, call: auth.roleAdd({ name: role }, OPTIONS), doneBefore: "Conflict" };
+      return { doing: `creating role ${role}`, call: auth.roleAdd({ name: role }, OPTIONS), doneBefore: "Conflict" };
     case "Grant": {
       const perm = wirePermission(change.permission);
-      return { doing: `changing role ${role}`, call: auth.roleGrantPermission({ name: role, perm }, OPTIONS) };
+      return { doing: `updating role ${role}`, call: auth.roleGrantPermission({ name: role, perm }, OPTIONS) };
     }
     case "Revoke": {
       const { key, rangeEnd } = wirePermission(change.permission);
       const call = auth.roleRevokePermission({ role, key, rangeEnd }, OPTIONS);
-      return { doing: `changing role ${role}`, call, doneBefore: "NotFound" };
+      return { doing: `updating role ${role}`, call, doneBefore: "NotFound" };
     }
     case "AddUser": {
       // Nobody knows this one; the Secret's takes its place.
       const login = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
       const call = auth.userAdd({ name: user, ...login }, OPTIONS);
-      return { doing: `making user ${user}`, call, doneBefore: "Conflict" };
+      return { doing: `creating user ${user}`, call, doneBefore: "Conflict" };
     }
     case "GiveRole":
       return {
-        doing: `giving user ${user} the role ${change.role}`,
+        doing: `granting user ${user} the role ${change.role}`,
         call: auth.userGrantRole({ user, role: change.role }, OPTIONS),
       };
     case "TakeRole": {
       const call = auth.userRevokeRole({ name: user, role: change.role }, OPTIONS);
-      return { doing: `taking the role ${change.role} from user ${user}`, call, doneBefore: "NotFound" };
+      return { doing: `revoking the role ${change.role} from user ${user}`, call, doneBefore: "NotFound" };
     }
     case "DeleteUser":
       return { doing: `deleting user ${user}`, call: auth.userDelete({ name: user }, OPTIONS), doneBefore: "NotFound" };

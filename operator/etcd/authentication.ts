@@ -11,7 +11,7 @@ const ROOT = ROOT_USER;
 /** Whether authentication is on. */
 export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>> {
   const call = client.auth.authStatus({}, { timeoutMs: AUTH_TIMEOUT_MS });
-  const result = await resultOf("asking whether authentication is on", call);
+  const result = await resultOf("reading the authentication status", call);
   return result.ok ? succeeded(result.value.enabled) : result;
 }
 
@@ -22,18 +22,21 @@ export async function isAuthEnabled(client: Client): Promise<EtcdResult<boolean>
 export async function enableAuth({ auth }: Client): Promise<EtcdResult<void>> {
   const options = { timeoutMs: AUTH_TIMEOUT_MS };
   const made = await resultOf(
-    "making the user root",
+    "creating user root",
     auth.userAdd({ name: ROOT, options: { noPassword: true } }, options),
   );
   if (!made.ok && made.failure.kind !== "Conflict") return made;
-  const granted = await resultOf("making root root", auth.userGrantRole({ user: ROOT, role: ROOT }, options));
+  const granted = await resultOf(
+    "granting user root the role root",
+    auth.userGrantRole({ user: ROOT, role: ROOT }, options),
+  );
   if (!granted.ok) return granted;
-  const enabled = await resultOf("turning authentication on", auth.authEnable({}, options));
+  const enabled = await resultOf("enabling authentication", auth.authEnable({}, options));
   return enabled.ok ? succeeded(undefined) : enabled;
 }
 
 /** Turns it off; users and roles stay for the next time. */
 export async function disableAuth({ auth }: Client): Promise<EtcdResult<void>> {
-  const result = await resultOf("turning authentication off", auth.authDisable({}, { timeoutMs: AUTH_TIMEOUT_MS }));
+  const result = await resultOf("disabling authentication", auth.authDisable({}, { timeoutMs: AUTH_TIMEOUT_MS }));
   return result.ok ? succeeded(undefined) : result;
 }

@@ -36,7 +36,7 @@ export async function askIdentity(peerUrl: string, ask: PeerRequest = peerReques
     const { status, text } = await ask(url, { timeoutMs: TIMEOUT_MS });
     if (!isSuccess(status)) return unreachable(url, statusText(status));
     const identity = parseIdentity(text);
-    return identity ? { kind: "Identity", identity } : unreachable(url, "the answer is no identity");
+    return identity ? { kind: "Identity", identity } : unreachable(url, "the response is not a member identity");
   } catch (error) {
     return { kind: "Unreachable", message: whyNoAnswer(url, error) };
   }
@@ -74,7 +74,7 @@ function isSuccess(status: number): boolean {
 }
 
 function statusText(status: number): string {
-  return status >= 300 && status < 400 ? `a redirect, status ${String(status)}` : `status ${String(status)}`;
+  return status >= 300 && status < 400 ? `unexpected redirect, status ${String(status)}` : `status ${String(status)}`;
 }
 
 function parseIdentity(text: string): Identity | undefined {

@@ -36,7 +36,7 @@ export interface MemberAddress {
 export async function memberHealth(address: MemberAddress): Promise<MemberHealth> {
   const { client, peerUrl, ask = peerRequest } = address;
   const [status, version] = await Promise.all([
-    resultOf("asking for its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
+    resultOf("requesting its status", client.maintenance.status({}, { timeoutMs: STATUS_TIMEOUT_MS })),
     address.version ?? kvorumVersion(peerUrl, ask),
   ]);
   if (!status.ok) {

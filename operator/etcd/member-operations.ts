@@ -45,7 +45,7 @@ export async function addLearner(client: Client, peerUrl: string): Promise<EtcdR
     const { member } = added.value;
     return member
       ? succeeded(memberOf(member))
-      : failed("Unexpected", `adding a learner at ${peerUrl}: no member came`);
+      : failed("Unexpected", `adding a learner at ${peerUrl}: the response contains no member`);
   }
   if (added.failure.kind !== "Conflict") return added;
   // Somebody was quicker: an operator before us, whose call took effect after our look.
@@ -61,7 +61,7 @@ async function learnerAt(client: Client, peerUrl: string): Promise<EtcdResult<Et
   const learner = there.find(({ isLearner }) => isLearner);
   const [voter] = there;
   if (learner || !voter) return succeeded(learner);
-  return failed("Conflict", `adding a learner at ${peerUrl}: the voter ${voter.id} is there`);
+  return failed("Conflict", `adding a learner at ${peerUrl}: voter ${voter.id} already has this URL`);
 }
 
 /** What came of a promotion. */
@@ -93,7 +93,7 @@ export async function removeMember(client: Client, memberId: HexId): Promise<Etc
 
 /** Moves leadership to a voter. `leader` must ask the member that leads, and that one alone: nobody else can do it. */
 export async function moveLeader(leader: Client, to: HexId): Promise<EtcdResult<void>> {
-  const doing = `moving leadership to member ${to}`;
+  const doing = `transferring leadership to member ${to}`;
   const targetID = idOfHex(to);
   if (targetID === undefined) return badId(doing);
   const result = await resultOf(doing, leader.maintenance.moveLeader({ targetID }, { timeoutMs: CHANGE_TIMEOUT_MS }));
@@ -118,7 +118,7 @@ export async function replaceMember(leader: Client, old: HexId, peerUrl: string)
   const result = await resultOf(doing, call);
   if (result.ok) {
     const { successor } = result.value;
-    if (!successor) return failed("Unexpected", `${doing}: no successor came`);
+    if (!successor) return failed("Unexpected", `${doing}: the response contains no replacement member`);
     return succeeded({ phase: successor.isLearner ? "Learner" : "Replaced", successor: hexId(successor.ID) });
   }
   if (result.failure.kind !== "NotFound") return result;
@@ -131,7 +131,7 @@ export async function replaceMember(leader: Client, old: HexId, peerUrl: string)
 }
 
 function badId(doing: string): EtcdResult<never> {
-  return failed("Unexpected", `${doing}: that is no member id in hex`);
+  return failed("Unexpected", `${doing}: not a hexadecimal member ID`);
 }
 
 function memberOf({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage): EtcdMember {

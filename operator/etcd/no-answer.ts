@@ -12,19 +12,19 @@ const TLS_CODES: ReadonlySet<string> = new Set([
 export function whyNoAnswer(url: string, error: unknown): string {
   const { host } = new URL(url);
   const { code = "", message }: NodeJS.ErrnoException = error instanceof Error ? error : new Error(String(error));
-  if (TLS_CODES.has(code) || /^(ERR_(TLS|SSL)|CERT)_/.test(code)) return `TLS with ${host} fails: ${message}`;
-  if (code.startsWith("HPE_")) return `${host} does not speak plain HTTP: something there may want TLS`;
+  if (TLS_CODES.has(code) || /^(ERR_(TLS|SSL)|CERT)_/.test(code)) return `TLS connection to ${host} failed: ${message}`;
+  if (code.startsWith("HPE_")) return `${host} did not respond with plain HTTP: it may require TLS`;
   switch (code) {
     case "ECONNREFUSED":
-      return `${host} refuses the connection`;
+      return `${host} refused the connection`;
     case "EHOSTUNREACH":
     case "ENETUNREACH":
-      return `there is no route to ${host}`;
+      return `no route to ${host}`;
     case "ECONNRESET":
     case "EPIPE":
-      return `${host} breaks the connection off: a network policy or a service mesh may be in the way`;
+      return `${host} reset the connection: check for a network policy or a service mesh that blocks it`;
     case "ETIMEDOUT":
-      return `${host} does not answer in time: its node may be down, or a network policy in the way`;
+      return `${host} timed out: its node may be down, or a network policy may block it`;
     default:
       return `${host}: ${message}`;
   }

@@ -50,7 +50,7 @@ export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls }) => {
       response.setEncoding("utf8");
       response.on("data", (piece: string) => {
         text += piece;
-        if (text.length > ANSWER_BYTES_MAX) asked.destroy(new Error("the answer is too long"));
+        if (text.length > ANSWER_BYTES_MAX) asked.destroy(new Error("the response is too large"));
       });
       response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
       response.once("error", reject);
@@ -85,5 +85,5 @@ function contextOf(tls: ClientTls): SecureContext {
 }
 
 function tooLate(timeoutMs: number): Error {
-  return Object.assign(new Error(`no answer within ${String(timeoutMs)} ms`), { code: "ETIMEDOUT" });
+  return Object.assign(new Error(`no response within ${String(timeoutMs)} ms`), { code: "ETIMEDOUT" });
 }

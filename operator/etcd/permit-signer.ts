@@ -29,13 +29,13 @@ export class PermitSigner {
 }
 
 function parseKey(pem: string): KeyObject {
-  const advice = "delete the Secret that holds it, and the operator makes a new one at its next start";
+  const advice = "delete its Secret, and the operator creates a new key at its next start";
   let key: KeyObject;
   try {
     key = createPrivateKey(pem);
   } catch (error) {
-    throw new TypeError(`the key for permits is no private key in PEM form: ${advice}`, { cause: error });
+    throw new TypeError(`the permit signing key is not a PEM private key: ${advice}`, { cause: error });
   }
   if (key.asymmetricKeyType === "ed25519") return key;
-  throw new TypeError(`the key for permits is of type ${String(key.asymmetricKeyType)}, not ed25519: ${advice}`);
+  throw new TypeError(`the permit signing key has type ${String(key.asymmetricKeyType)}, not ed25519: ${advice}`);
 }

@@ -85,8 +85,8 @@ async function look({ endpoint, peerUrl }: SourceEndpoint, tls: ClientTls | unde
 }
 
 function reasonOf(health: Awaited<ReturnType<typeof memberHealth>>): string {
-  if (health.kind === "Unreachable") return `does not answer (${health.message})`;
-  if (health.kind === "LoginRequired") return "wants a login, because authentication is on";
+  if (health.kind === "Unreachable") return `does not respond (${health.message})`;
+  if (health.kind === "LoginRequired") return "requires a login, because authentication is enabled";
   if (health.isLearner) return "is a learner";
   return `is not healthy (${health.errors.join(", ") || "no leader"})`;
 }
@@ -118,7 +118,7 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls): AsyncGen
     if (!(error instanceof RpcError)) throw error;
     const why = patience.exhausted ?? error.message;
     throw new SnapshotSourceError(
-      `the snapshot of ${endpoint} broke off after ${String(check.bytes)} bytes: ${why}; take the backup again`,
+      `the snapshot of ${endpoint} was interrupted after ${String(check.bytes)} bytes: ${why}; take the backup again`,
       { cause: error },
     );
   } finally {
@@ -127,7 +127,7 @@ export async function* readSnapshot(endpoint: string, tls?: ClientTls): AsyncGen
   }
   const flaw = check.flaw();
   if (flaw === undefined) return;
-  throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived damaged: ${flaw}; take the backup again`);
+  throw new SnapshotSourceError(`the snapshot of ${endpoint} arrived corrupt: ${flaw}; take the backup again`);
 }
 
 /** How long a member may keep us waiting. */
@@ -143,7 +143,7 @@ class Patience {
 
   wait(timeoutMs: number): void {
     this.#timer = setTimeout(() => {
-      this.exhausted = `nothing came for ${String(timeoutMs / 1000)} s`;
+      this.exhausted = `no data received for ${String(timeoutMs / 1000)} s`;
       this.#onExhausted();
     }, timeoutMs);
   }
@@ -175,7 +175,7 @@ class TrailerCheck {
   /** What is wrong; undefined if nothing is. */
   flaw(): string | undefined {
     if (this.bytes === 0) return "it is empty";
-    if (this.bytes % PAGE_UNIT_BYTES !== TRAILER_BYTES) return `it has ${String(this.bytes)} bytes: it is cut short`;
+    if (this.bytes % PAGE_UNIT_BYTES !== TRAILER_BYTES) return `it is truncated at ${String(this.bytes)} bytes`;
     return this.#hash.digest().equals(this.#held) ? undefined : "its hash does not match its content";
   }
 }

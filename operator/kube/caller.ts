@@ -112,7 +112,7 @@ export class Caller {
   async #open(call: ApiCall, purpose: Purpose, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await this.#options.connection.credentials();
     // It may have taken its time, an exec plugin for instance.
-    if (signal.aborted) throw new Error("given up before it was sent");
+    if (signal.aborted) throw new Error("canceled before it was sent");
     this.#checkMayWrite(call);
     const form = WIRE_FORMS[call.verb];
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
@@ -157,16 +157,18 @@ export class Caller {
     const what = callText(call);
     if (deadline.reason === "late") {
       const seconds = String(deadline.timeoutMs / 1000);
-      return new KubeError({ kind: "Timeout" }, `${what}: the API server was silent for ${seconds} s`, {
+      return new KubeError({ kind: "Timeout" }, `${what}: the API server did not respond for ${seconds} s`, {
         cause: error,
       });
     }
     if (deadline.reason === "cancelled") {
-      return new KubeError({ kind: "Cancelled" }, `${what}: given up by its caller`, { cause: error });
+      return new KubeError({ kind: "Cancelled" }, `${what}: canceled by the caller`, { cause: error });
     }
     if (error instanceof KubeError) return error;
     if (error instanceof SyntaxError) {
-      return new KubeError({ kind: "Unavailable", isSent: true }, `${what}: the answer is no JSON`, { cause: error });
+      return new KubeError({ kind: "Unavailable", isSent: true }, `${what}: the response is not JSON`, {
+        cause: error,
+      });
     }
     return connectionFault(error, this.#server.origin);
   }

@@ -18,7 +18,7 @@ export async function deleteObject(
   options: Pick<DeleteOptions, "propagation"> = {},
 ): Promise<void> {
   const { namespace = "", name, uid, resourceVersion } = metadata;
-  if (uid === undefined) throw new Error(`${kind.kind} ${name} has no uid: only what was seen is deleted`);
+  if (uid === undefined) throw new Error(`cannot delete ${kind.kind} ${name}: its UID is unknown`);
   const isUnchanged = guard === "unchanged" && resourceVersion !== undefined;
   const preconditions = { uid, ...(isUnchanged && { resourceVersion }) };
   try {

@@ -73,7 +73,7 @@ export class EventRecorder {
     if (known && nowMs - known.lastMs < SERIES_MS) return this.#repeat(known, nowMs);
     known?.timer?.cancel();
     if (!this.#bucket(`${notice.regarding.metadata.uid ?? ""}/${notice.budget ?? ""}`, nowMs).tryTake(nowMs)) {
-      return this.#options.onDropped(notice, "too many events of one object");
+      return this.#options.onDropped(notice, "too many events for one object");
     }
     const name = this.#name(notice.regarding.metadata.name);
     remember(this.#series, key, { notice, name, count: 1, written: 1, lastMs: nowMs, timer: undefined });
@@ -119,7 +119,7 @@ export class EventRecorder {
   }
 
   #send(notice: EventNotice, write: () => Promise<unknown>): void {
-    if (this.#unsent >= UNSENT_MAX) return this.#options.onDropped(notice, "too many events wait to be written");
+    if (this.#unsent >= UNSENT_MAX) return this.#options.onDropped(notice, "the event queue is full");
     this.#unsent++;
     this.#sending = this.#sending.then(async () => {
       try {

@@ -9,7 +9,7 @@ import type { KubeObject } from "./kube-object.ts";
  */
 export async function evictPod(client: KubeClient, { metadata }: KubeObject): Promise<string | undefined> {
   const { namespace = "", name, uid } = metadata;
-  if (uid === undefined) throw new Error(`pod ${name} has no uid: only what was seen is evicted`);
+  if (uid === undefined) throw new Error(`cannot evict pod ${name}: its UID is unknown`);
   try {
     await client.evict(podKind, { namespace, name }, { uid });
     return undefined;

@@ -32,7 +32,7 @@ export async function readBody(answer: IncomingMessage): Promise<string> {
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > ANSWER_BYTES_MAX) {
-      throw new KubeError({ kind: "Invalid", causes: [] }, `an answer of more than ${String(ANSWER_BYTES_MAX)} bytes`);
+      throw new KubeError({ kind: "Invalid", causes: [] }, `the response exceeds ${String(ANSWER_BYTES_MAX)} bytes`);
     }
     chunks.push(chunk);
   }

@@ -78,7 +78,7 @@ export class Informer<T extends KubeObject> {
   /** Hands out, for each object that came, changed or went, what an index finds it under: its owner for instance. */
   onIndexChange(name: string, handler: KeyHandler): void {
     const valuesOf = this.#options.indexes?.[name];
-    if (!valuesOf) throw new Error(`there is no index "${name}" of ${this.#options.kind.plural}`);
+    if (!valuesOf) throw new Error(`unknown index "${name}" of ${this.#options.kind.plural}`);
     this.#indexHandlers.push({ valuesOf, handler });
   }
 

@@ -21,7 +21,7 @@ export async function* jsonLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<
     if (start === chunk.length) continue;
     pending.push(chunk.subarray(start));
     pendingBytes += chunk.length - start;
-    if (pendingBytes > LINE_BYTES_MAX) throw broken(`a line of more than ${String(LINE_BYTES_MAX)} bytes`);
+    if (pendingBytes > LINE_BYTES_MAX) throw broken(`a line longer than ${String(LINE_BYTES_MAX)} bytes`);
   }
 }
 
@@ -29,7 +29,7 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw broken(`a line that is no JSON: ${line.slice(0, 80)}`, error);
+    throw broken(`a line that is not JSON: ${line.slice(0, 80)}`, error);
   }
 }
 

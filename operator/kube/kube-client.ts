@@ -238,6 +238,6 @@ function selectorOf({ labelSelector, fieldSelector }: Selection): Pick<Selection
 }
 
 function namedPlace({ metadata }: WantedObject): ObjectKey {
-  if (metadata?.name === undefined) throw new Error("an object that is written needs a metadata.name");
+  if (metadata?.name === undefined) throw new Error("cannot write an object without metadata.name");
   return { namespace: metadata.namespace ?? "", name: metadata.name };
 }

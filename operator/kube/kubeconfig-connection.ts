@@ -17,7 +17,9 @@ export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
   const config = load(choice);
   const cluster = config.getCurrentCluster();
   if (cluster === null) {
-    throw new ConnectionError(`the kubeconfig has no current context: name one with --context (${contextsOf(config)})`);
+    throw new ConnectionError(
+      `the kubeconfig has no current context: select one with --context (${contextsOf(config)})`,
+    );
   }
   if (cluster.server.startsWith("http:") && !cluster.skipTLSVerify) {
     throw new ConnectionError(
@@ -43,7 +45,7 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
   }
   if (context !== undefined) {
     if (config.getContextObject(context) === null) {
-      throw new ConnectionError(`the kubeconfig has no context "${context}": it has ${contextsOf(config)}`);
+      throw new ConnectionError(`the kubeconfig has no context "${context}" (${contextsOf(config)})`);
     }
     config.setCurrentContext(context);
   }

@@ -95,7 +95,7 @@ export class LeaderElector {
       } catch (error) {
         if (!(error instanceof KubeError)) throw error;
         if (!signal.aborted && !isFault(error, "Conflict", "AlreadyExists")) {
-          this.#options.onProblem(`the lease ${this.#options.lease.name} cannot be read or written`, error);
+          this.#options.onProblem(`cannot read or update the Lease ${this.#options.lease.name}`, error);
         }
       }
       const jitter = this.#state === "leading" ? 0 : random() * CANDIDATE_JITTER;
@@ -116,7 +116,7 @@ export class LeaderElector {
     this.#see(found);
     const holder = holderOf(found);
     if (holder !== undefined && holder !== identity) {
-      if (this.#state === "leading") return this.#lose(`${holder} holds the lease now`);
+      if (this.#state === "leading") return this.#lose(`${holder} has acquired the Lease`);
       if (sentMs < (this.#seen?.atMs ?? sentMs) + leaseMsOf(found, this.#times)) return;
     }
     await this.#update(found, sentMs);
@@ -166,7 +166,7 @@ export class LeaderElector {
     this.#deadline?.cancel();
     const leftMs = sentMs + this.#times.renewDeadlineMs - this.#options.clock.monotonicMs();
     this.#deadline = this.#options.clock.after(leftMs, () => {
-      this.#lose(`it could not be renewed for ${String(this.#times.renewDeadlineMs / 1000)} s`);
+      this.#lose(`the Lease could not be renewed for ${String(this.#times.renewDeadlineMs / 1000)} s`);
     });
     if (this.#state === "leading") return;
     this.#state = "leading";

@@ -45,7 +45,7 @@ export class ObjectCache<T extends KubeObject> {
   /** The objects that have that value in an index. */
   byIndex(name: string, value: string): readonly T[] {
     const index = this.#indexes.get(name);
-    if (!index) throw new Error(`there is no index "${name}": there are ${[...this.#indexes.keys()].join(", ")}`);
+    if (!index) throw new Error(`unknown index "${name}": the indexes are ${[...this.#indexes.keys()].join(", ")}`);
     return [...(index.keys.get(value) ?? [])].flatMap((key) => this.#objects.get(key) ?? []);
   }
 

@@ -17,8 +17,7 @@ export async function permitKey(client: KubeClient, namespace: string, generate:
   const pem = Buffer.from(secret.data?.[PERMIT_KEY_FIELD] ?? "", "base64").toString("utf8");
   if (pem !== "") return pem;
   throw new Error(
-    `Secret ${namespace}/${PERMIT_KEY_SECRET} has no "${PERMIT_KEY_FIELD}": put back the Secret that the operator made, or ` +
-      "delete it to have a new one made, which restarts the members of all clusters one by one",
+    `Secret ${namespace}/${PERMIT_KEY_SECRET} has no "${PERMIT_KEY_FIELD}": restore the Secret that the operator created, or delete it to generate a new key, which triggers a rolling restart of every cluster`,
   );
 }
 

@@ -122,8 +122,8 @@ export class Reflector<T extends KubeObject> {
     const isDown = error.fault.kind === "Unavailable" && !error.fault.isSent;
     const isHopeless = this.#failures >= WATCH_FAILURES_MAX && !isDown;
     if (isSilence || isHopeless || isFault(error, "Gone")) this.#resourceVersion = undefined;
-    const missing = isFault(error, "NotFound") ? `: is the definition of ${kind.kind} installed?` : "";
-    onProblem(`${kind.plural} are not followed for the moment${missing}`, error);
+    const missing = isFault(error, "NotFound") ? `: is the ${kind.kind} CRD installed?` : "";
+    onProblem(`failed to watch ${kind.plural}${missing}`, error);
   }
 
   #delayMs(): number {

@@ -31,7 +31,7 @@ export function namespacedKind<T extends KubeObject>(
 /** The path of objects of a kind below the API server's address. */
 export function resourcePath(kind: ResourceKind, { namespace, name, subresource }: ResourcePlace): string {
   if (kind.isNamespaced && name !== undefined && !namespace) {
-    throw new Error(`${kind.kind} ${name}: an object of this kind has a namespace, and none was given`);
+    throw new Error(`${kind.kind} ${name}: this kind is namespaced, but no namespace was given`);
   }
   const root = kind.apiVersion.includes("/") ? `/apis/${kind.apiVersion}` : `/api/${kind.apiVersion}`;
   const parts = [root];

@@ -39,7 +39,7 @@ export function faultOf(status: number, body: StatusBody, retryAfterHeader: stri
 
 /** What the server says, with the fields that it refuses; in plain words where it says nothing. */
 export function faultText(status: number, body: StatusBody): string {
-  return body.message ?? `the API server answered with HTTP status ${String(status)} and no explanation`;
+  return body.message ?? `the API server returned HTTP status ${String(status)} without a message`;
 }
 
 /** We have seen a later state than the server has: it was restored from a backup. Only listing again helps. */

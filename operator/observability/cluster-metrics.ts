@@ -42,37 +42,41 @@ export class ClusterMetrics {
       registry.gaugeOf(name, help, () => this.#valuesOf(read), cluster);
     each(
       "kvorum_cluster_last_look_timestamp_seconds",
-      "When the operator last looked at the cluster, in Unix time: the other series are as old as that.",
+      "Unix time at which the operator last observed the cluster. The cluster's other series date from that time.",
       (sample) => sample.lookedAtSeconds,
     );
-    each("kvorum_cluster_wanted_members", "Members that the cluster should have.", (sample) => sample.wantedMembers);
-    each("kvorum_cluster_ready_members", "Members whose pod is ready.", (sample) => sample.readyMembers);
-    each("kvorum_cluster_voters", "Members that vote.", (sample) => sample.voters);
-    each("kvorum_cluster_learners", "Members that do not vote yet.", (sample) => sample.learners);
+    each("kvorum_cluster_wanted_members", "Desired number of members.", (sample) => sample.wantedMembers);
+    each("kvorum_cluster_ready_members", "Number of members whose pod is ready.", (sample) => sample.readyMembers);
+    each("kvorum_cluster_voters", "Number of voting members.", (sample) => sample.voters);
+    each("kvorum_cluster_learners", "Number of learners.", (sample) => sample.learners);
     each(
       "kvorum_cluster_last_backup_timestamp_seconds",
-      "When the newest verified backup was taken, in Unix time.",
+      "Unix time of the latest verified backup.",
       (sample) => sample.lastBackupSeconds,
     );
     each(
       "kvorum_cluster_certificate_expiry_timestamp_seconds",
-      "When the first of the cluster's certificates expires, in Unix time, if it is not renewed months before.",
+      "Unix time at which the first of the cluster's certificates expires unless it is renewed.",
       (sample) => sample.certificateExpirySeconds,
     );
     registry.gaugeOf(
       "kvorum_cluster_condition",
-      "The cluster's conditions: 1 is True, 0 False, -1 Unknown.",
+      "Status of the cluster's conditions: 1 is True, 0 is False, -1 is Unknown.",
       () => this.#seriesOf(({ conditions }) => conditionSeries(conditions)),
       [...cluster, "type"],
     );
     const member = [...cluster, "member"];
     const eachMember = (name: string, help: string, read: (sample: MemberSample) => number | undefined): void =>
       registry.gaugeOf(name, help, () => this.#seriesOf(({ members }) => memberSeries(members, read)), member);
-    eachMember("kvorum_cluster_member_leader", "1 for the member that leads.", ({ isLeader }) => Number(isLeader));
-    eachMember("kvorum_cluster_member_db_size_bytes", "The member's database.", ({ dbSizeBytes }) => dbSizeBytes);
+    eachMember("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) => Number(isLeader));
+    eachMember(
+      "kvorum_cluster_member_db_size_bytes",
+      "Size of the member's database in bytes.",
+      ({ dbSizeBytes }) => dbSizeBytes,
+    );
     eachMember(
       "kvorum_cluster_member_db_size_in_use_bytes",
-      "The part of the member's database that holds data.",
+      "Size of the member's database that is in use, in bytes.",
       ({ dbSizeInUseBytes }) => dbSizeInUseBytes,
     );
   }

@@ -86,7 +86,7 @@ function route(routes: Routes, request: IncomingMessage, response: ServerRespons
   if (!found) {
     response
       .writeHead(404, { "Content-Type": "text/plain" })
-      .end(`not found: there is ${Object.keys(routes).join(", ")}\n`);
+      .end(`not found; available paths: ${Object.keys(routes).join(", ")}\n`);
   } else if (request.method !== "GET" && request.method !== "HEAD") {
     response.writeHead(405, { Allow: "GET, HEAD" }).end();
   } else {

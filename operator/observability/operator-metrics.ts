@@ -36,38 +36,47 @@ export class OperatorMetrics {
   constructor(registry: Registry) {
     this.#calls = registry.counter(
       "kvorum_operator_api_calls_total",
-      "Calls to the Kubernetes API server; the code is the HTTP status, or what went wrong where there was no answer.",
+      "Number of requests to the Kubernetes API server. The code is the HTTP status, or the error if there was no response.",
       ["verb", "resource", "code"],
     );
     this.#callSeconds = registry.histogram(
       "kvorum_operator_api_call_duration_seconds",
-      "How long calls to the Kubernetes API server took; for a watch, until it began.",
+      "Duration of requests to the Kubernetes API server. For a watch, the time until it was established.",
       SECONDS,
       ["verb", "resource"],
     );
-    this.#leader = registry.gauge("kvorum_operator_leader", "1 while this operator is the one that acts.");
+    this.#leader = registry.gauge("kvorum_operator_leader", "1 if this operator is the leader.");
     this.#leader.set(0);
     const queue = ["name"];
-    this.#depth = registry.gauge("workqueue_depth", "Keys that wait to be handled.", queue);
-    this.#adds = registry.counter("workqueue_adds_total", "Keys that began to wait.", queue);
-    this.#retries = registry.counter("workqueue_retries_total", "Keys that come again after a failure.", queue);
-    this.#waits = registry.histogram("workqueue_queue_duration_seconds", "How long keys waited.", SECONDS, queue);
+    this.#depth = registry.gauge("workqueue_depth", "Number of keys in the work queue.", queue);
+    this.#adds = registry.counter("workqueue_adds_total", "Number of keys added to the work queue.", queue);
+    this.#retries = registry.counter("workqueue_retries_total", "Number of keys requeued after a failure.", queue);
+    this.#waits = registry.histogram(
+      "workqueue_queue_duration_seconds",
+      "Time that keys spent in the work queue.",
+      SECONDS,
+      queue,
+    );
     const controller = ["controller"];
     this.#reconciles = registry.counter(
       "kvorum_operator_reconcile_total",
-      "Reconciliations by how they ended: success, requeued or error.",
+      "Number of reconciles by result: success, requeued or error.",
       ["controller", "result"],
     );
-    this.#errors = registry.counter("kvorum_operator_reconcile_errors_total", "Failed reconciliations.", controller);
+    this.#errors = registry.counter(
+      "kvorum_operator_reconcile_errors_total",
+      "Number of failed reconciles.",
+      controller,
+    );
     this.#seconds = registry.histogram(
       "kvorum_operator_reconcile_duration_seconds",
-      "How long a reconciliation took.",
+      "Duration of reconciles.",
       SECONDS,
       controller,
     );
     this.#watchProblems = registry.counter(
       "kvorum_operator_watch_problems_total",
-      "Lists and watches that failed or fell silent and were begun again.",
+      "Number of lists and watches that were restarted after a failure or a timeout.",
       ["resource"],
     );
   }

@@ -12,28 +12,28 @@ const LABEL_SELECTOR = {
   properties: {
     matchLabels: {
       type: "object",
-      description: "Labels with their values, all of which must be there.",
+      description: "Labels that must all be present with these values.",
       maxProperties: 16,
       additionalProperties: LABEL_VALUE,
     },
     matchExpressions: {
       type: "array",
-      description: "Conditions on labels, all of which must hold.",
+      description: "Label requirements that must all be met.",
       maxItems: 16,
       "x-kubernetes-list-type": "atomic",
       items: {
         type: "object",
         required: ["key", "operator"],
         properties: {
-          key: { ...LABEL_KEY, description: "Key of the label." },
+          key: { ...LABEL_KEY, description: "The label key." },
           operator: {
             type: "string",
-            description: "What is asked of it.",
+            description: "How the label is compared with the values.",
             enum: ["In", "NotIn", "Exists", "DoesNotExist"],
           },
           values: {
             type: "array",
-            description: "Its values, with In and NotIn.",
+            description: "The values for the operators In and NotIn.",
             maxItems: 32,
             "x-kubernetes-list-type": "atomic",
             items: LABEL_VALUE,
@@ -50,18 +50,23 @@ const PEER = {
   properties: {
     namespaceSelector: {
       ...LABEL_SELECTOR,
-      description: "Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.",
+      description: "Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.",
     },
-    podSelector: { ...LABEL_SELECTOR, description: "Pods with these labels; all when left out, or {}." },
+    podSelector: { ...LABEL_SELECTOR, description: "Selects pods by label. Selects all pods if unset or {}." },
     ipBlock: {
       type: "object",
-      description: "Addresses outside of the Kubernetes cluster.",
+      description: "An IP address range outside the Kubernetes cluster.",
       required: ["cidr"],
       properties: {
-        cidr: { type: "string", description: "Such as 192.0.2.0/24 or 2001:db8::/64.", minLength: 1, maxLength: 64 },
+        cidr: {
+          type: "string",
+          description: "The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.",
+          minLength: 1,
+          maxLength: 64,
+        },
         except: {
           type: "array",
-          description: "Blocks within it that are left out.",
+          description: "Ranges to exclude from cidr.",
           maxItems: 16,
           "x-kubernetes-list-type": "atomic",
           items: { type: "string", minLength: 1, maxLength: 64 },
@@ -72,7 +77,7 @@ const PEER = {
   "x-kubernetes-validations": [
     {
       rule: "has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))",
-      message: "write podSelector, namespaceSelector or both, or an ipBlock alone",
+      message: "set either ipBlock alone, or one or both of podSelector and namespaceSelector",
     },
   ],
 } as const satisfies Schema;
@@ -80,20 +85,19 @@ const PEER = {
 /** `spec.access`: who may reach the members over the network. */
 export const ACCESS = {
   type: "object",
-  description:
-    "Who may reach the members over the network. It takes a network plugin that enforces NetworkPolicies, as most do.",
+  description: "Network access to the members. Requires a network plugin that enforces NetworkPolicies.",
   properties: {
     networkPolicy: {
       type: "string",
       description:
-        "Auto makes a NetworkPolicy: peers reach only each other, clients are those named below. Clusters that were made before there was this field get one as soon as clients are named. None leaves the ports open to every pod.",
+        "Auto creates a NetworkPolicy that limits the peer port to the members and the client port to the sources in clients. An existing cluster without a policy gets one when clients is set. None leaves the ports open to every pod.",
       enum: ["Auto", "None"],
       default: "Auto",
     },
     clients: {
       type: "array",
       description:
-        "Who may reach the client port, beside the operator and its Jobs: peers as a NetworkPolicy names them. All pods of the cluster's own namespace when left out; [] for nobody.",
+        "NetworkPolicy peers that may connect to the client port, in addition to the operator and its Jobs. Defaults to all pods in the cluster's namespace. [] allows no other clients.",
       maxItems: MAX_PEERS,
       "x-kubernetes-list-type": "atomic",
       items: PEER,
@@ -101,7 +105,7 @@ export const ACCESS = {
     metrics: {
       type: "array",
       description:
-        "Who may reach the port for metrics, where there is a NetworkPolicy. When left out, the namespace monitoring and those with the label kvorum.io/monitoring=true, but an older policy that lets in everybody stays so; [] for nobody.",
+        "NetworkPolicy peers that may connect to the metrics port, if the cluster has a NetworkPolicy. Defaults to the namespace monitoring and to namespaces labeled kvorum.io/monitoring=true. If unset, an existing policy that allows all sources stays open. [] allows none.",
       maxItems: MAX_PEERS,
       "x-kubernetes-list-type": "atomic",
       items: PEER,

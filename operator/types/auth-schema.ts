@@ -4,13 +4,13 @@ import type { Rule, Schema } from "./schema.ts";
 export const AUTH = {
   type: "object",
   description:
-    "Whether members ask who calls. A client is the user whose name its certificate has: EtcdUsers make users with their certificates. Left out, the operator leaves authentication as it is.",
+    "Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.",
   required: ["enabled"],
   properties: {
     enabled: {
       type: "boolean",
       description:
-        "Whether every client may do only what the roles of its user allow, which needs tls.mode Required; with false it may do everything.",
+        "If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.",
     },
   },
 } as const satisfies Schema;
@@ -22,6 +22,6 @@ export const AUTH = {
 export const AUTH_HAS_TLS: Rule = {
   rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'",
   message:
-    "auth.enabled needs tls.mode Required, because the operator logs in by certificate: write that, or auth.enabled: false",
+    "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate: set tls.mode to Required, or auth.enabled to false",
   fieldPath: ".auth",
 };

@@ -4,27 +4,28 @@ const CONDITION = {
   type: "object",
   required: ["type", "status", "lastTransitionTime", "reason", "message"],
   properties: {
-    type: { type: "string", description: "What the condition is about, in CamelCase.", maxLength: 316 },
+    type: { type: "string", description: "The type of the condition, in CamelCase.", maxLength: 316 },
     status: {
       type: "string",
-      description: "Whether it holds: True, False or Unknown.",
+      description: "The status of the condition: True, False or Unknown.",
       enum: ["True", "False", "Unknown"],
     },
     observedGeneration: {
       type: "integer",
       format: "int64",
-      description: "The metadata.generation that was looked at; an older one means that this condition is out of date.",
+      description:
+        "The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.",
     },
-    lastTransitionTime: { type: "string", format: "date-time", description: "Since when the status is what it is." },
-    reason: { type: "string", description: "Why, in one CamelCase word, for programs.", maxLength: 128 },
-    message: { type: "string", description: "Why, in a sentence, for people: what is waited for.", maxLength: 4096 },
+    lastTransitionTime: { type: "string", format: "date-time", description: "When the status last changed." },
+    reason: { type: "string", description: "A machine-readable reason for the status, in CamelCase.", maxLength: 128 },
+    message: { type: "string", description: "A human-readable explanation of the status.", maxLength: 4096 },
   },
 } as const satisfies Schema;
 
 /** `status.conditions` of every kind. */
 export const CONDITIONS = {
   type: "array",
-  description: "What holds at the moment, one entry a type, each with its reason and since when.",
+  description: "The latest observations of the object's state, one per condition type.",
   maxItems: 16,
   "x-kubernetes-list-type": "map",
   "x-kubernetes-list-map-keys": ["type"],

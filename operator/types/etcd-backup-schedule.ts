@@ -18,12 +18,12 @@ export const RETAINED_MAX = 256;
 const RETENTION = {
   type: "object",
   description:
-    "Which backups of this schedule to keep. What is beyond either bound is deleted together with its snapshot. The count starts again after a restore in place, a recovery or a re-creation of the cluster, and the newest verified backup from before stays until you delete it. status.retained names every backup that exists beyond the bounds.",
+    "The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore, a recovery or a re-creation of the cluster, and the newest verified backup from before that event is kept until you delete it. status.retained lists the backups that exist beyond the limits.",
   properties: {
     keepLast: {
       type: "integer",
       format: "int32",
-      description: "How many to keep of each cluster.",
+      description: "The number of backups to keep per cluster.",
       "x-kubernetes-validations": [
         {
           rule: "self >= 1 && self <= 1000",
@@ -33,11 +33,12 @@ const RETENTION = {
     },
     maxAge: {
       ...DURATION,
-      description: "How long to keep them, such as 720h.",
+      description: "How long to keep backups, such as 720h.",
       "x-kubernetes-validations": [
         {
           rule: `self.matches('${DURATION_PATTERN}') && duration(self) >= duration('1m')`,
-          message: "retention.maxAge must be a duration of at least 1m, such as 720h for 30 days (there is no unit d)",
+          message:
+            "retention.maxAge must be a duration of at least 1m, such as 720h for 30 days (the unit d is not supported)",
         },
       ],
     },
@@ -45,7 +46,7 @@ const RETENTION = {
   "x-kubernetes-validations": [
     {
       rule: "has(self.keepLast) || has(self.maxAge)",
-      message: "retention needs a bound: write keepLast, maxAge or both, or leave retention out to keep every backup",
+      message: "retention requires a limit: set keepLast, maxAge or both, or omit retention to keep every backup",
     },
   ],
 } as const satisfies Schema;
@@ -53,27 +54,27 @@ const RETENTION = {
 /** `EtcdBackupSchedule.spec`. */
 export const ETCD_BACKUP_SCHEDULE_SPEC = {
   type: "object",
-  description: "What to back up, when, and for how long.",
+  description: "The cluster to back up, the schedule and the retention policy.",
   required: ["clusterRef", "storeRef", "schedule"],
   properties: {
     clusterRef: referenceTo("The EtcdCluster to back up."),
-    storeRef: referenceTo("The EtcdBackupStore that the backups go to."),
+    storeRef: referenceTo("The EtcdBackupStore that stores the backups."),
     schedule: {
       type: "string",
       description:
-        "When, as five cron fields (minute, hour, day of month, month, day of week) or @hourly, @daily, @weekly.",
+        "The schedule, as five cron fields (minute, hour, day of month, month, day of week) or a macro such as @hourly, @daily or @weekly.",
       maxLength: 128,
       "x-kubernetes-validations": [
         {
           rule: `self.upperAscii().matches('${CRON_PATTERN}')`,
           message:
-            "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; the time zone is spec.timeZone",
+            "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; set the time zone in spec.timeZone",
         },
       ],
     },
     timeZone: {
       type: "string",
-      description: "Time zone of the schedule, by its IANA name such as Europe/Berlin.",
+      description: "The IANA time zone of the schedule, such as Europe/Berlin.",
       default: "UTC",
       maxLength: 64,
       "x-kubernetes-validations": [
@@ -83,27 +84,28 @@ export const ETCD_BACKUP_SCHEDULE_SPEC = {
         },
       ],
     },
-    suspend: { type: "boolean", description: "Whether no further backups are begun.", default: false },
+    suspend: { type: "boolean", description: "If true, the operator starts no new backups.", default: false },
     immediate: {
       type: "boolean",
-      description:
-        "Whether the first backup is taken as soon as this object is made, without waiting for the schedule.",
+      description: "If true, the operator takes the first backup as soon as this object is created.",
       default: false,
     },
     concurrencyPolicy: {
       type: "string",
-      description: "What happens when a backup is due while another one runs: Forbid skips it.",
+      description: "What to do if a backup is due while another is running. Forbid skips the new backup.",
       enum: ["Forbid"],
       default: "Forbid",
     },
     startingDeadlineSeconds: {
       type: "integer",
       format: "int64",
-      description: "How late a backup may begin; a later one is skipped. Any time when left out.",
+      description:
+        "How many seconds after its scheduled time a backup may still start. A later backup is skipped. If unset, there is no deadline.",
       "x-kubernetes-validations": [
         {
           rule: "self >= 10 && self <= 604800",
-          message: "startingDeadlineSeconds must be 10 to 604800: write how many seconds late a backup may begin",
+          message:
+            "startingDeadlineSeconds must be 10 to 604800: it is the number of seconds that a backup may start late",
         },
       ],
     },
@@ -114,28 +116,30 @@ export const ETCD_BACKUP_SCHEDULE_SPEC = {
 /** `EtcdBackupSchedule.status`. */
 export const ETCD_BACKUP_SCHEDULE_STATUS = {
   type: "object",
-  description: "What the schedule did, and what comes next.",
+  description: "The observed state of the schedule.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is about."),
-    lastScheduleTime: time("The time of the schedule for which the last backup was begun."),
-    lastSuccessfulTime: time("When the last backup that succeeded was complete."),
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    lastScheduleTime: time("The scheduled time of the last backup that was started."),
+    lastSuccessfulTime: time("When the last successful backup completed."),
     nextScheduleTime: time("When the next backup is due."),
-    skippedRuns: counter("Backups that were not begun: another one ran, or it was too late."),
+    skippedRuns: counter(
+      "The number of backups skipped because another was running or the starting deadline had passed.",
+    ),
     active: {
       type: "array",
-      description: "The backups that run.",
+      description: "The backups that are running.",
       maxItems: 16,
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["name"],
       items: {
         type: "object",
         required: ["name"],
-        properties: { name: text("Name of the EtcdBackup.") },
+        properties: { name: text("The name of the EtcdBackup.") },
       },
     },
     retained: {
       type: "array",
-      description: `The backups of this schedule that exist in addition to those that spec.retention keeps; at most ${String(RETAINED_MAX)}.`,
+      description: `The backups of this schedule that exist beyond the limits in spec.retention. Lists at most ${String(RETAINED_MAX)}.`,
       maxItems: RETAINED_MAX,
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["name"],
@@ -143,11 +147,11 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
         type: "object",
         required: ["name", "reason"],
         properties: {
-          name: text("Name of the EtcdBackup."),
+          name: text("The name of the EtcdBackup."),
           reason: {
             type: "string",
             description:
-              "Restoring: an EtcdRestore reads it. LastVerified: no newer backup of its data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failures are counted apart. Deleting: its snapshot is being deleted.",
+              "Why the backup still exists. Restoring: an EtcdRestore is reading it. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted.",
             enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting"],
           },
         },
@@ -180,25 +184,29 @@ export const ETCD_BACKUP_SCHEDULE: KindDefinition = {
   shortNames: [],
   schema: {
     type: "object",
-    description: "Backups of a cluster at certain times.",
+    description: "EtcdBackupSchedule backs up a cluster on a cron schedule and deletes old backups.",
     required: ["spec"],
     properties: { spec: ETCD_BACKUP_SCHEDULE_SPEC, status: ETCD_BACKUP_SCHEDULE_STATUS },
     "x-kubernetes-validations": [
-      nameRule("EtcdBackupSchedule", SCHEDULE_NAME_MAX, "its backups are named after it and the time"),
+      nameRule(
+        "EtcdBackupSchedule",
+        SCHEDULE_NAME_MAX,
+        "the names of its backups consist of this name and a timestamp",
+      ),
     ],
   },
   columns: [
-    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "What is backed up." },
+    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The cluster to back up." },
     { name: "Schedule", type: "string", jsonPath: ".spec.schedule", description: "When." },
     { name: "TimeZone", type: "string", jsonPath: ".spec.timeZone", description: "Where." },
-    { name: "Suspend", type: "string", jsonPath: ".spec.suspend", description: "Whether it rests." },
+    { name: "Suspend", type: "string", jsonPath: ".spec.suspend", description: "Whether the schedule is suspended." },
     {
       name: "LastSuccess",
       type: "date",
       jsonPath: ".status.lastSuccessfulTime",
-      description: "The last that succeeded.",
+      description: "Time since the last successful backup.",
     },
-    { name: "Next", type: "string", jsonPath: ".status.nextScheduleTime", description: "When the next one is due." },
+    { name: "Next", type: "string", jsonPath: ".status.nextScheduleTime", description: "When the next backup is due." },
     AGE,
   ],
   hasStatus: true,

@@ -13,27 +13,27 @@ export const BACKUP_NAME_MAX = 56;
 /** `EtcdBackup.spec`. */
 export const ETCD_BACKUP_SPEC = {
   type: "object",
-  description: "What to back up, and where to. Only deletionPolicy can change.",
+  description: "The cluster to back up and the destination. Only deletionPolicy can be changed.",
   required: ["clusterRef", "storeRef"],
   properties: {
     clusterRef: referenceTo("The EtcdCluster to back up."),
     member: {
       type: "string",
       description:
-        "Take the snapshot from this pod alone, also while the cluster has no quorum: it holds what that member knows, which may lack the last writes. A healthy follower is taken when left out.",
+        "The pod to take the snapshot from, even if the cluster has no quorum. The snapshot may then lack the latest writes. Defaults to a healthy follower.",
       minLength: 1,
       maxLength: 63,
     },
     fromVolume: {
       type: "boolean",
       description:
-        "Read the volume of that member instead of asking it. The backup fails if the member has a pod: hibernate the cluster first. A recovery takes such backups by itself.",
+        "If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.",
     },
-    storeRef: referenceTo("The EtcdBackupStore that the backup goes to."),
+    storeRef: referenceTo("The EtcdBackupStore that stores the backup."),
     deletionPolicy: {
       type: "string",
       description:
-        "What becomes of the stored snapshot when this object is deleted: Retain keeps it, Delete deletes it.",
+        "What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it.",
       enum: ["Retain", "Delete"],
       default: "Retain",
     },
@@ -42,15 +42,15 @@ export const ETCD_BACKUP_SPEC = {
     {
       rule: "self.clusterRef == oldSelf.clusterRef && self.storeRef == oldSelf.storeRef && has(self.member) == has(oldSelf.member) && (!has(self.member) || self.member == oldSelf.member)",
       message:
-        "clusterRef, storeRef and member of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup",
+        "clusterRef, storeRef and member are immutable, because a backup runs only once: create another EtcdBackup",
     },
     {
       rule: "(has(self.fromVolume) && self.fromVolume) == (has(oldSelf.fromVolume) && oldSelf.fromVolume)",
-      message: "fromVolume of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup",
+      message: "fromVolume is immutable, because a backup runs only once: create another EtcdBackup",
     },
     {
       rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)",
-      message: "fromVolume needs to know whose volume it is: write the name of a pod into member",
+      message: "fromVolume requires member: set member to the name of the pod whose volume to read",
     },
   ],
 } as const satisfies Schema;
@@ -58,31 +58,32 @@ export const ETCD_BACKUP_SPEC = {
 /** `EtcdBackup.status`. */
 export const ETCD_BACKUP_STATUS = {
   type: "object",
-  description: "What was backed up.",
+  description: "The observed state of the backup.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is about."),
+    observedGeneration: counter("The metadata.generation that this status is based on."),
     phase: {
       type: "string",
-      description: "Where the backup is. Completed: stored. Verified: read back from the store, and intact.",
+      description:
+        "The phase of the backup. Completed: the snapshot is stored. Verified: the snapshot was read back from the store and is intact.",
       enum: ["Pending", "Running", "Completed", "Verified", "Failed"],
     },
     member: text("The pod that the snapshot was taken from."),
-    clusterID: text("Id of the cluster, in hex."),
-    clusterUID: text("UID of the EtcdCluster object."),
+    clusterID: text("The cluster ID, in hex."),
+    clusterUID: text("The UID of the EtcdCluster."),
     revision: counter("The exact revision of the snapshot."),
-    raftTerm: counter("The raft term of the member when the snapshot was taken."),
-    raftIndex: counter("The last log entry that the snapshot holds."),
-    logTrouble: text("With fromVolume: why the member's last writes may be missing."),
-    uri: text("Where the snapshot is, such as s3://bucket/key."),
-    key: text("Its key within the store, as a restore takes it."),
-    sizeBytes: counter("Size of the snapshot."),
-    sha256: text("Checksum of the stored bytes."),
-    hashKV: counter("HashKV at the revision, to compare with that of a restored cluster."),
-    serverVersion: text("Release of Kvorum that made it."),
-    startedAt: time("When it began."),
-    completedAt: time("When it was stored."),
-    verifiedAt: time("When it was last read back and found intact."),
-    message: text("What it waits for, or why it failed."),
+    raftTerm: counter("The member's Raft term when the snapshot was taken."),
+    raftIndex: counter("The index of the last Raft log entry in the snapshot."),
+    logTrouble: text("For a fromVolume backup, the reason why the member's latest writes may be missing."),
+    uri: text("The URL of the snapshot, such as s3://bucket/key."),
+    key: text("The snapshot's key in the store. An EtcdRestore accepts it as source.snapshot.key."),
+    sizeBytes: counter("The size of the snapshot in bytes."),
+    sha256: text("The SHA-256 checksum of the stored snapshot."),
+    hashKV: counter("The HashKV at the snapshot's revision, for comparison with a restored cluster."),
+    serverVersion: text("The Kvorum version that produced the snapshot."),
+    startedAt: time("When the backup started."),
+    completedAt: time("When the snapshot was stored."),
+    verifiedAt: time("When the snapshot was last read back and found intact."),
+    message: text("What the backup is waiting for, or why it failed."),
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -110,19 +111,34 @@ export const ETCD_BACKUP: KindDefinition = {
   shortNames: [],
   schema: {
     type: "object",
-    description: "One backup of a cluster, taken once.",
+    description: "EtcdBackup is a one-time backup of a cluster.",
     required: ["spec"],
     properties: { spec: ETCD_BACKUP_SPEC, status: ETCD_BACKUP_STATUS },
-    "x-kubernetes-validations": [nameRule("EtcdBackup", BACKUP_NAME_MAX, "its Jobs are named after it")],
+    "x-kubernetes-validations": [nameRule("EtcdBackup", BACKUP_NAME_MAX, "the names of its Jobs are derived from it")],
   },
   columns: [
-    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "What was backed up." },
-    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "Where the backup is." },
-    { name: "Revision", type: "integer", jsonPath: ".status.revision", description: "Revision that it holds." },
-    { name: "Bytes", type: "integer", jsonPath: ".status.sizeBytes", description: "Size of the snapshot." },
-    { name: "Completed", type: "date", jsonPath: ".status.completedAt", description: "Time since it was stored." },
+    {
+      name: "Cluster",
+      type: "string",
+      jsonPath: ".spec.clusterRef.name",
+      description: "The cluster that is backed up.",
+    },
+    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The phase of the backup." },
+    { name: "Revision", type: "integer", jsonPath: ".status.revision", description: "The revision of the snapshot." },
+    {
+      name: "Bytes",
+      type: "integer",
+      jsonPath: ".status.sizeBytes",
+      description: "The size of the snapshot in bytes.",
+    },
+    {
+      name: "Completed",
+      type: "date",
+      jsonPath: ".status.completedAt",
+      description: "Time since the snapshot was stored.",
+    },
     AGE,
-    { name: "URI", type: "string", jsonPath: ".status.uri", description: "Where the snapshot is.", priority: 1 },
+    { name: "URI", type: "string", jsonPath: ".status.uri", description: "The URL of the snapshot.", priority: 1 },
   ],
   hasStatus: true,
 };

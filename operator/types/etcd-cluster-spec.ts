@@ -15,19 +15,19 @@ export const MAX_REPLICAS = 7;
 
 const DISRUPTION = {
   type: "object",
-  description: "What may interrupt members on purpose, such as the drain of a node.",
+  description: "Limits on voluntary disruptions, such as node drains.",
   default: {},
   properties: {
     podDisruptionBudget: {
       type: "string",
       description:
-        "Auto allows evictions only while more than half of three voters or more stay; one of two members, and a lone one, may always be evicted, or its node could never be drained. None makes no budget.",
+        "Auto creates a PodDisruptionBudget. With three or more voters, it allows an eviction only if a majority remains. With one or two members, it always allows one eviction, so that nodes can be drained. None creates no budget.",
       enum: ["Auto", "None"],
       default: "Auto",
     },
     unhealthyPodEvictionPolicy: {
       type: "string",
-      description: "Whether a pod that is not ready may be evicted even while the budget is used up.",
+      description: "Whether a pod that is not ready may be evicted even if the budget allows no disruption.",
       enum: ["AlwaysAllow", "IfHealthyBudget"],
       default: "AlwaysAllow",
     },
@@ -36,41 +36,41 @@ const DISRUPTION = {
 
 const BOOTSTRAP = {
   type: "object",
-  description: "Where the data of a new cluster come from.",
+  description: "The source of a new cluster's data.",
   "x-kubernetes-validations": [
     {
       rule: "has(self.restore) || has(self.adopt)",
-      message: "write restore to begin with a snapshot, or adopt to go on with the volumes of a deleted cluster",
+      message: "set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster",
     },
   ],
   properties: {
     adopt: {
       type: "string",
       description:
-        "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. Its other objects are taken over too, if they have no owner. With adopt, restore is ignored.",
+        "Adopts the volumes that a deleted EtcdCluster of the same name left behind. Set it to that cluster's UID, which is in the label kvorum.io/cluster-uid of its PVCs. The cluster's other objects are also adopted if they have no owner. If adopt is set, restore is ignored.",
       minLength: 1,
       maxLength: 63,
     },
     restore: {
       type: "object",
-      description: "Begin with the data of a snapshot. An EtcdRestore writes this for you.",
+      description: "Bootstraps the cluster from a snapshot. An EtcdRestore sets this field for you.",
       required: ["storeRef", "key"],
       properties: {
         storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
         key: {
           type: "string",
-          description: "Key of the snapshot in the store, below its prefix, or its path below that of the volume.",
+          description: "The snapshot's key, relative to the store's prefix or path.",
           minLength: 1,
           maxLength: 1024,
         },
         sha256: {
           type: "string",
-          description: "Checksum that the snapshot must have; unchecked when left out.",
+          description: "The expected SHA-256 checksum of the snapshot. Not checked if unset.",
           maxLength: 64,
           "x-kubernetes-validations": [
             {
               rule: "self.matches('^[0-9a-f]{64}$')",
-              message: "must be 64 lower-case hex digits, as sha256sum prints",
+              message: "must be 64 lower-case hex digits, as printed by sha256sum",
             },
           ],
         },
@@ -82,7 +82,7 @@ const BOOTSTRAP = {
 const RECOVERY = {
   type: "object",
   description:
-    "Rebuild a cluster that has lost its quorum for good from one member. Writes that this member lacks are lost. The condition RecoveryPossible says what to write.",
+    "Rebuilds a cluster from one member after a permanent loss of quorum. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.",
   required: ["member", "quorumLostAt", "storeRef"],
   properties: {
     member: { type: "string", description: "The pod whose data the cluster keeps.", minLength: 1, maxLength: 63 },
@@ -90,13 +90,15 @@ const RECOVERY = {
       type: "string",
       format: "date-time",
       description:
-        "A copy of status.quorumLostAt. It ties the request to this outage, so one that is left in a manifest does nothing in the next.",
+        "The value of status.quorumLostAt. It ties the request to the current outage, so a request left in a manifest has no effect in a later one.",
     },
-    storeRef: referenceTo("The EtcdBackupStore that gets a snapshot of every survivor before anything is stopped."),
+    storeRef: referenceTo(
+      "The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped.",
+    ),
     attempt: {
       type: "integer",
       format: "int32",
-      description: "Raise it to start over with new snapshots.",
+      description: "Increase this number to restart the recovery with new snapshots.",
       default: 1,
     },
   },
@@ -105,14 +107,14 @@ const RECOVERY = {
 const QUOTA_FITS: Rule = {
   rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))",
   message:
-    "server.quotaBackendBytes must be at most half of storage.size, and more than 0: write less, or a larger storage.size",
+    "server.quotaBackendBytes must be greater than 0 and at most half of storage.size: lower the quota, or increase storage.size",
   fieldPath: ".server.quotaBackendBytes",
 };
 
 const FINAL_BACKUP_HAS_A_STORE: Rule = {
   rule: "self.deletionPolicy != 'SnapshotThenDelete' || has(self.finalBackup)",
   message:
-    "deletionPolicy SnapshotThenDelete needs a place for the snapshot: write spec.finalBackup.storeRef.name, or another deletionPolicy",
+    "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name, or choose another deletionPolicy",
   fieldPath: ".deletionPolicy",
 };
 
@@ -123,24 +125,25 @@ export const ETCD_CLUSTER_TEMPLATE = {
     replicas: {
       type: "integer",
       format: "int32",
-      description: "Number of members, 0 to 7. 0 hibernates the cluster: no pods run, data and identity are kept.",
+      description:
+        "The number of members, 0 to 7. 0 hibernates the cluster: no pods run, and the data and the cluster ID are kept.",
       default: 3,
       "x-kubernetes-validations": [
         {
           rule: `self >= 0 && self <= ${MAX_REPLICAS}`,
-          message: "replicas must be 0 to 7: write 1, 3 or 5, or 0 to hibernate the cluster with its data kept",
+          message: "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate the cluster and keep its data",
         },
       ],
     },
     version: {
       type: "string",
       description:
-        "Release of Kvorum that the members run, which is the image's tag. The operator's own when left out.",
+        "The Kvorum version that the members run, used as the image tag. Defaults to the operator's version.",
       maxLength: 64,
       "x-kubernetes-validations": [
         {
           rule: "self.matches('^[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$')",
-          message: "must be a release of Kvorum such as 0.2.0; leave it out to run the operator's own",
+          message: "must be a Kvorum version such as 0.2.0; omit it to use the operator's version",
         },
       ],
     },
@@ -158,15 +161,15 @@ export const ETCD_CLUSTER_TEMPLATE = {
     deletionPolicy: {
       type: "string",
       description:
-        "What becomes of the data when this object is deleted: Retain keeps the members' claims, Delete deletes them, SnapshotThenDelete deletes them after a last backup.",
+        "What happens to the data when this object is deleted. Retain keeps the members' PVCs, Delete deletes them, and SnapshotThenDelete deletes them after a final backup.",
       enum: ["Retain", "Delete", "SnapshotThenDelete"],
       default: "Retain",
     },
     finalBackup: {
       type: "object",
-      description: "The last backup that deletionPolicy SnapshotThenDelete takes.",
+      description: "The final backup for deletionPolicy SnapshotThenDelete.",
       required: ["storeRef"],
-      properties: { storeRef: referenceTo("The EtcdBackupStore that it goes to.") },
+      properties: { storeRef: referenceTo("The EtcdBackupStore that stores the final backup.") },
     },
   },
   "x-kubernetes-validations": [QUOTA_FITS, FINAL_BACKUP_HAS_A_STORE, AUTH_HAS_TLS, OUTSIDE_SAYS_TLS],
@@ -175,14 +178,14 @@ export const ETCD_CLUSTER_TEMPLATE = {
 /** `EtcdCluster.spec`. */
 export const ETCD_CLUSTER_SPEC = {
   ...ETCD_CLUSTER_TEMPLATE,
-  description: "What the cluster should be.",
+  description: "The desired state of the cluster.",
   properties: {
     ...ETCD_CLUSTER_TEMPLATE.properties,
     bootstrap: BOOTSTRAP,
     recovery: RECOVERY,
     paused: {
       type: "boolean",
-      description: "Whether the operator leaves the cluster alone. The status is still kept up to date.",
+      description: "If true, the operator makes no changes to the cluster. It still updates the status.",
       default: false,
     },
   },
@@ -194,7 +197,7 @@ export const ETCD_CLUSTER_SPEC = {
     {
       rule: "(has(self.bootstrap) && has(self.bootstrap.restore)) == (has(oldSelf.bootstrap) && has(oldSelf.bootstrap.restore)) && (!has(self.bootstrap) || !has(self.bootstrap.restore) || self.bootstrap.restore == oldSelf.bootstrap.restore)",
       message:
-        "bootstrap.restore cannot change after the cluster was made: write another EtcdCluster or an EtcdRestore",
+        "bootstrap.restore is immutable after the cluster is created: create another EtcdCluster or an EtcdRestore",
       fieldPath: ".bootstrap",
     },
   ],

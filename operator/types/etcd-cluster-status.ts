@@ -7,45 +7,48 @@ import { TLS_MODE_NOW } from "./tls-schema.ts";
 const OPERATION = {
   type: "object",
   description:
-    "The one operation in flight. It is written down before it acts, so that a new operator goes on with it.",
+    "The operation in progress. The operator records it before acting, so that it can resume after a restart.",
   required: ["type", "phase", "target", "startedAt", "attempt"],
   properties: {
     type: {
       type: "string",
-      description: "What is being done.",
+      description: "The type of the operation.",
       enum: ["Bootstrap", "ScaleUp", "ScaleDown", "Replace", "Rollout", "Hibernate", "Resume", "Delete"],
     },
-    phase: text("Its step in hand."),
-    target: text("The pod that it is about; the cluster's name where it is about all of them."),
-    memberID: text("The member that it is about, in hex."),
-    podUid: text("UID of the pod that was given leave to join as that member."),
-    startedAt: time("When it began."),
-    attempt: count("How often this step has been tried, from 1."),
+    phase: text("The current step of the operation."),
+    target: text("The affected pod, or the cluster's name if the operation affects all pods."),
+    memberID: text("The ID of the affected member, in hex."),
+    podUid: text("The UID of the pod that received the permit to join as this member."),
+    startedAt: time("When the operation started."),
+    attempt: count("The number of the current attempt at this step, starting at 1."),
   },
 } as const satisfies Schema;
 
 const RESTORING = {
   type: "object",
-  description: "The restore in place that is under way. It is written down before the pods stop.",
+  description: "The in-place restore in progress. The operator records it before it stops the pods.",
   required: ["restoreUID", "storeRef", "key", "startedAt"],
   properties: {
-    restoreUID: text("UID of the EtcdRestore; for a recovery, a name that is used only once."),
-    recoveryID: text("Digest of the spec.recovery that asked for it, if one did."),
+    restoreUID: text("The UID of the EtcdRestore, or a unique name for a recovery."),
+    recoveryID: text("For a recovery, the digest of the spec.recovery that requested it."),
     volumes: {
       type: "array",
-      description: "In a recovery: the ordinals of the members that did not run. Their volumes are backed up first.",
+      description:
+        "For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.",
       maxItems: 32,
-      items: counter("An ordinal."),
+      items: counter("A pod ordinal."),
       "x-kubernetes-list-type": "atomic",
     },
     storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
-    key: text("Its key in the store."),
-    sha256: text("Checksum of its bytes."),
-    startedAt: time("When it began."),
+    key: text("The snapshot's key in the store."),
+    sha256: text("The SHA-256 checksum of the stored snapshot."),
+    startedAt: time("When the restore started."),
     formerClusterID: text(
-      "Id of the cluster that was there before, in hex: it goes on if the restore fails. Missing if another restore has taken its data away already.",
+      "The previous cluster ID, in hex. That cluster resumes if the restore fails. Absent if another restore has already removed its data.",
     ),
-    formerLife: text("What the volumes belonged to before, if that was not the UID of this object."),
+    formerLife: text(
+      "The incarnation that the volumes belonged to before the restore, if it was not this object's UID.",
+    ),
   },
 } as const satisfies Schema;
 
@@ -53,102 +56,110 @@ const MEMBER = {
   type: "object",
   required: ["name", "phase", "healthy"],
   properties: {
-    name: text("Name of the pod."),
-    id: text("Id of the member, in hex, as etcdctl prints it."),
+    name: text("The name of the pod."),
+    id: text("The member ID, in hex, as printed by etcdctl."),
     role: {
       type: "string",
-      description: "Its part in the cluster: a Learner receives the data and has no vote yet.",
+      description: "The member's role. A Learner receives data but does not vote.",
       enum: ["Leader", "Follower", "Learner"],
     },
     phase: {
       type: "string",
       description:
-        "Missing: a member without a pod. Unreachable: does not answer. Waiting: for leave to start. Running.",
+        "Missing: the member has no pod. Unreachable: the pod does not respond. Waiting: the pod is waiting for a permit to start. Running: the member has started.",
       enum: ["Missing", "Unreachable", "Waiting", "Running"],
     },
-    healthy: flag("Whether it answers a linearizable read."),
-    version: text("Release of Kvorum that it runs."),
-    dbSizeBytes: counter("Size of its data."),
-    dbSizeInUseBytes: counter("Size of its data without what a defragmentation would free."),
-    revision: counter("Its revision. Without a quorum, the last one that was recorded stays."),
-    lastContactTime: time("When it was found to have lost contact with the quorum. Missing while it is healthy."),
-    raftTerm: counter("Its raft term."),
-    raftIndex: counter("The last entry of its log that is committed."),
-    message: text("What is the matter with it, or what it waits for."),
-    lastTransitionTime: time("Since when its phase is what it is."),
+    healthy: flag("Whether the member serves a linearizable read."),
+    version: text("The Kvorum version that the member runs."),
+    dbSizeBytes: counter("The size of the member's database in bytes."),
+    dbSizeInUseBytes: counter(
+      "The size of the member's database in bytes, excluding space that defragmentation would free.",
+    ),
+    revision: counter("The member's revision. Without a quorum, this is the last recorded value."),
+    lastContactTime: time(
+      "When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.",
+    ),
+    raftTerm: counter("The member's Raft term."),
+    raftIndex: counter("The index of the last committed entry in the member's Raft log."),
+    message: text("Why the member is unhealthy, or what it is waiting for."),
+    lastTransitionTime: time("When the phase last changed."),
   },
 } as const satisfies Schema;
 
 /** `EtcdCluster.status`. */
 export const ETCD_CLUSTER_STATUS = {
   type: "object",
-  description: "What the cluster is.",
+  description: "The observed state of the cluster.",
   // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
   default: { observedGeneration: -1 },
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is about."),
-    replicas: count("Number of pods."),
-    readyReplicas: count("Number of pods that serve."),
-    selector: text("Label selector of the pods, for the scale subresource."),
-    voters: count("Number of members that vote."),
-    learners: count("Number of members that still catch up."),
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    replicas: count("The number of pods."),
+    readyReplicas: count("The number of pods that serve clients."),
+    selector: text("The label selector of the pods, for the scale subresource."),
+    voters: count("The number of voting members."),
+    learners: count("The number of learners."),
     volumeSize: {
       type: "string",
       maxLength: 32,
-      description: "Size that the members' volumes were granted; the smallest one while they differ.",
+      description: "The size granted to the members' volumes. If the sizes differ, the smallest.",
     },
-    clusterID: text("Id of the cluster, in hex. It changes only with a restore in place."),
-    life: text("What the members' volumes belong to, after a restore in place; before it, the UID of this object."),
+    clusterID: text("The cluster ID, in hex. Only an in-place restore or a recovery changes it."),
+    life: text(
+      "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
+    ),
     restoring: RESTORING,
     highestRevision: counter(
-      "The highest revision that was ever recorded here. A restore in place begins far above it, whichever disks are lost.",
+      "The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.",
     ),
-    quorumLostAt: time("When the quorum was found to be lost. Missing while the cluster serves."),
+    quorumLostAt: time("When the operator detected the loss of quorum. Absent while the cluster is available."),
     seed: {
       type: "object",
       description:
-        "The pod that was given leave to found the cluster. Written before the leave is sent: it is given once.",
+        "The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.",
       required: ["podUid", "grantedAt", "started"],
       properties: {
-        podUid: text("UID of the pod."),
-        grantedAt: time("When the leave was given."),
-        started: flag("Whether it has been seen running."),
+        podUid: text("The UID of the pod."),
+        grantedAt: time("When the permit was granted."),
+        started: flag("Whether the operator has seen the member running."),
       },
     },
-    leader: text("The pod that leads."),
-    version: text("Release of Kvorum that all members run; the lowest one while they differ."),
-    etcdVersion: text("Release of etcd that the members stand in for; the lowest one while they differ."),
-    storageVersion: text("Release of etcd that the data need; the highest one among the members that answer."),
+    leader: text("The pod that is the leader."),
+    version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
+    etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
+    storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),
     endpoints: {
       type: "object",
-      description: "How to reach the cluster.",
+      description: "The addresses of the cluster.",
       required: ["client"],
       properties: {
-        client: text("What a client types, for instance after etcdctl --endpoints."),
+        client: text("The client URL inside the Kubernetes cluster, for example for etcdctl --endpoints."),
         external: text(
-          "What a client outside of the Kubernetes cluster types: the address of the load balancer, or the nodes that members run on with their port. Missing with spec.service.type ClusterIP, and until there is an address.",
+          "The client URLs outside the Kubernetes cluster: the load balancer's address, or the members' nodes with the node port. Absent if spec.service.type is ClusterIP or no address is assigned yet.",
         ),
       },
     },
-    restricted: flag("Whether the members stay behind a NetworkPolicy unless spec.access.networkPolicy is None."),
+    restricted: flag(
+      "Whether the operator maintains a NetworkPolicy for the members, unless spec.access.networkPolicy is None.",
+    ),
     tls: {
       type: "object",
-      description: "TLS between clients and members.",
+      description: "The state of TLS between clients and members.",
       required: ["mode"],
       properties: {
         mode: TLS_MODE_NOW,
         plainConnections: counter(
-          "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered.",
+          "In mode Optional, the number of open plaintext client connections, which mode Required would close. Absent unless every member has responded.",
         ),
         notice: text(
-          "What an adoption has changed for clients, such as a new CA. It stays until spec.bootstrap.adopt is removed.",
+          "What an adoption changed for clients, such as a new CA. Shown until spec.bootstrap.adopt is removed.",
         ),
-        renewalAt: time("When the next of the certificates is renewed, all by itself."),
-        expiresAt: time("When the first of them expires if it is not."),
+        renewalAt: time("When the next automatic certificate renewal is due."),
+        expiresAt: time("When the first certificate expires unless it is renewed."),
         authorityChange: {
           type: "string",
           description:
-            "How far a change of authority is. Announcing: not all Secrets trust the new one yet. Introducing: they do, and applications have 90 days to read it. Retiring: it signs, and a former one is still trusted.",
+            "The phase of a CA rotation. Announcing: some Secrets do not trust the new CA yet. Introducing: all Secrets trust it, and applications have 90 days to load it. Retiring: the new CA signs certificates, and a previous CA is still trusted.",
           enum: ["Announcing", "Introducing", "Retiring"],
         },
       },
@@ -156,14 +167,14 @@ export const ETCD_CLUSTER_STATUS = {
     auth: {
       type: "object",
       description:
-        "Authentication, as far as the operator has to know: because of spec.auth, or before TLS is turned off.",
+        "The state of authentication. The operator checks it if spec.auth is set, and before it disables TLS.",
       required: ["enabled"],
-      properties: { enabled: flag("Whether it is on.") },
+      properties: { enabled: flag("Whether authentication is enabled.") },
     },
     operation: OPERATION,
     members: {
       type: "array",
-      description: "The members, one entry a pod.",
+      description: "The members, one entry per pod.",
       maxItems: 32,
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["name"],
@@ -171,12 +182,12 @@ export const ETCD_CLUSTER_STATUS = {
     },
     lastBackup: {
       type: "object",
-      description: "The newest backup that succeeded.",
+      description: "The most recent successful backup.",
       required: ["name", "revision", "time"],
       properties: {
-        name: text("Name of the EtcdBackup."),
-        revision: counter("Revision that it holds."),
-        time: time("When it was complete."),
+        name: text("The name of the EtcdBackup."),
+        revision: counter("The revision of the snapshot."),
+        time: time("When the backup completed."),
       },
     },
     conditions: CONDITIONS,
@@ -184,7 +195,8 @@ export const ETCD_CLUSTER_STATUS = {
   "x-kubernetes-validations": [
     {
       rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID))",
-      message: "clusterID changes only when a restore in place begins: the cluster's data belong to it",
+      message:
+        "clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data",
       fieldPath: ".clusterID",
     },
   ],

@@ -23,7 +23,7 @@ export const CLUSTER_NAME_MAX = 52;
 const NO_RESERVED_NAME: Rule = {
   rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))",
   message:
-    "a new EtcdCluster cannot be named default or kubernetes, as objects of Kubernetes itself are: choose another name, or write spec.bootstrap.adopt to bring a deleted one back",
+    "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster",
 };
 
 /** A cluster of Kvorum servers. */
@@ -31,17 +31,17 @@ export type EtcdCluster = CustomResource<"EtcdCluster", EtcdClusterSpec, EtcdClu
 
 /** The conditions of a cluster. */
 export const CLUSTER_CONDITIONS = {
-  Ready: "The cluster is what the spec says, and serves: what helm --wait, Flux and Argo CD wait for.",
-  Available: "A linearizable read and a write succeed.",
-  Progressing: "The cluster is on its way to what the spec says; the message says what is waited for.",
-  Degraded: "A member is not what it should be, or something needs a person.",
+  Ready: "The cluster matches its spec and is available. helm --wait, Flux and Argo CD wait for this condition.",
+  Available: "The cluster serves linearizable reads and writes.",
+  Progressing: "The operator is changing the cluster to match its spec. The message shows what it is waiting for.",
+  Degraded: "A member is unhealthy, or the cluster needs manual intervention.",
   QuorumHealthy:
-    "More than half of the voters are healthy. While it is False nothing is deleted, removed or recreated.",
+    "A majority of the voters is healthy. While this is False, the operator removes no member and deletes no volume on its own.",
   RecoveryPossible:
-    "The quorum is lost, and a member that is left could begin the cluster anew; the message names it and what to write.",
-  BackupReady: "The last backup succeeded, and the store can be reached.",
-  Hibernated: "The cluster is scaled to 0 with its data kept.",
-  Paused: "The operator leaves the cluster alone, because spec.paused says so.",
+    "The quorum is lost, and the cluster can be rebuilt from a surviving member. The message shows the values to set.",
+  BackupReady: "The last backup succeeded, and the store is reachable.",
+  Hibernated: "The cluster is scaled to 0, and its data is kept.",
+  Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
 } as const;
 
 /** The type of a cluster's condition. */
@@ -55,14 +55,14 @@ export const ETCD_CLUSTER: KindDefinition = {
   shortNames: ["etcd"],
   schema: {
     type: "object",
-    description: "A cluster of Kvorum servers, which any etcd client can talk to.",
+    description: "EtcdCluster is a cluster of etcd-compatible Kvorum servers.",
     required: ["spec"],
     properties: { spec: ETCD_CLUSTER_SPEC, status: ETCD_CLUSTER_STATUS },
     "x-kubernetes-validations": [
       nameRule(
         "EtcdCluster",
         CLUSTER_NAME_MAX,
-        "its pods and Services are named after it, such as NAME-0 and NAME-client",
+        "the names of its pods and Services are derived from it, such as NAME-0 and NAME-client",
       ),
       NO_RESERVED_NAME,
       VOLUMES_DO_NOT_SHRINK,
@@ -70,13 +70,23 @@ export const ETCD_CLUSTER: KindDefinition = {
     ],
   },
   columns: [
-    { name: "Replicas", type: "integer", jsonPath: ".spec.replicas", description: "Members wanted." },
-    { name: "Ready", type: "integer", jsonPath: ".status.readyReplicas", description: "Members that serve." },
-    { name: "Leader", type: "string", jsonPath: ".status.leader", description: "The pod that leads." },
-    { name: "Version", type: "string", jsonPath: ".status.version", description: "Release of Kvorum." },
+    { name: "Replicas", type: "integer", jsonPath: ".spec.replicas", description: "The desired number of members." },
+    {
+      name: "Ready",
+      type: "integer",
+      jsonPath: ".status.readyReplicas",
+      description: "The number of members that serve clients.",
+    },
+    { name: "Leader", type: "string", jsonPath: ".status.leader", description: "The pod that is the leader." },
+    { name: "Version", type: "string", jsonPath: ".status.version", description: "The Kvorum version." },
     conditionColumn("Available", CLUSTER_CONDITIONS.Available),
     conditionColumn("Degraded", CLUSTER_CONDITIONS.Degraded),
-    { name: "Operation", type: "string", jsonPath: ".status.operation.type", description: "What is being done." },
+    {
+      name: "Operation",
+      type: "string",
+      jsonPath: ".status.operation.type",
+      description: "The operation in progress.",
+    },
     {
       name: "LastBackup",
       type: "date",
@@ -88,14 +98,14 @@ export const ETCD_CLUSTER: KindDefinition = {
       name: "Endpoint",
       type: "string",
       jsonPath: ".status.endpoints.client",
-      description: "What a client types.",
+      description: "The client URL.",
       priority: 1,
     },
     {
       name: "Message",
       type: "string",
       jsonPath: '.status.conditions[?(@.type=="Ready")].message',
-      description: "What the cluster waits for, or that it serves.",
+      description: "The message of the Ready condition.",
       priority: 1,
     },
   ],

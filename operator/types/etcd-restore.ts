@@ -11,18 +11,18 @@ import { counter, text, time } from "./status-fields.ts";
 const SOURCE = {
   type: "object",
   description:
-    "What to restore: a backup, any snapshot in a store, also one that etcd made, or the newest backup of a cluster in a store.",
+    "The data to restore: an EtcdBackup, a snapshot in a store (including one taken by etcd), or a cluster's latest backup in a store.",
   properties: {
     backupRef: referenceTo("The EtcdBackup to restore."),
     snapshot: {
       type: "object",
-      description: "A snapshot by its place.",
+      description: "A snapshot, identified by its store and key.",
       required: ["storeRef", "key"],
       properties: {
-        storeRef: referenceTo("The EtcdBackupStore that holds it."),
+        storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
         key: {
           type: "string",
-          description: "Its key in the store, below its prefix, or its path below that of the volume.",
+          description: "The snapshot's key, relative to the store's prefix or path.",
           minLength: 1,
           maxLength: 1024,
         },
@@ -31,24 +31,24 @@ const SOURCE = {
     latest: {
       type: "object",
       description:
-        "The newest backup of a cluster in a store, also of one that another Kubernetes had. The status says which one it is.",
+        "The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.source shows which backup was chosen.",
       required: ["storeRef"],
       properties: {
         storeRef: referenceTo("The EtcdBackupStore that holds the backups."),
         clusterName: {
           type: "string",
-          description: "Name that the cluster had; spec.clusterName when left out.",
+          description: "The name of the cluster that was backed up. Defaults to spec.clusterName.",
           maxLength: 253,
         },
         namespace: {
           type: "string",
-          description: "Namespace that the cluster was in; this one when left out.",
+          description: "The namespace of the cluster that was backed up. Defaults to this object's namespace.",
           maxLength: 63,
         },
         clusterUID: {
           type: "string",
           description:
-            "UID of the EtcdCluster, where several had that name one after the other. The one that was backed up last when left out.",
+            "The UID of the EtcdCluster, if several clusters have had the same name. Defaults to the one that was backed up last.",
           maxLength: 64,
         },
       },
@@ -57,7 +57,7 @@ const SOURCE = {
   "x-kubernetes-validations": [
     {
       rule: "(has(self.backupRef) ? 1 : 0) + (has(self.snapshot) ? 1 : 0) + (has(self.latest) ? 1 : 0) == 1",
-      message: "a restore has one source: write source.backupRef, source.snapshot or source.latest",
+      message: "set exactly one of source.backupRef, source.snapshot and source.latest",
     },
   ],
 } as const satisfies Schema;
@@ -65,37 +65,37 @@ const SOURCE = {
 /** `EtcdRestore.spec`. */
 export const ETCD_RESTORE_SPEC = {
   type: "object",
-  description: "What to restore, and into which new cluster. It cannot change.",
+  description: "The data to restore and the target cluster. Immutable.",
   required: ["source", "clusterName"],
   properties: {
     source: SOURCE,
     clusterName: {
       type: "string",
-      description: "Name of the EtcdCluster to make. There must be none of that name, unless inPlace is set.",
+      description: "The name of the target EtcdCluster. It must not exist yet, unless inPlace is true.",
       maxLength: 253,
       "x-kubernetes-validations": [
         {
           rule: `self.size() <= ${CLUSTER_NAME_MAX} && self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')`,
-          message: `clusterName must be a name for an EtcdCluster: at most ${CLUSTER_NAME_MAX} lower-case letters, digits and '-', beginning with a letter`,
+          message: `clusterName must be a valid EtcdCluster name: at most ${CLUSTER_NAME_MAX} lower-case letters, digits and '-', starting with a letter`,
         },
       ],
     },
     inPlace: {
       type: "boolean",
       description:
-        "Whether an EtcdCluster that there is gets these data instead of its own. It keeps its name, Services and spec, and does not serve meanwhile; template is not used.",
+        "Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.",
       default: false,
     },
     template: {
       ...ETCD_CLUSTER_TEMPLATE,
-      description: "What the new cluster should be: fields of EtcdCluster.spec.",
+      description: "The spec of the new cluster, with the fields of EtcdCluster.spec.",
       default: {},
     },
   },
   "x-kubernetes-validations": [
     {
       rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace",
-      message: "an EtcdRestore cannot change: write another one, or change the EtcdCluster that it made",
+      message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created",
     },
   ],
 } as const satisfies Schema;
@@ -103,33 +103,35 @@ export const ETCD_RESTORE_SPEC = {
 /** `EtcdRestore.status`. */
 export const ETCD_RESTORE_STATUS = {
   type: "object",
-  description: "How far the restore is.",
+  description: "The observed state of the restore.",
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is about."),
+    observedGeneration: counter("The metadata.generation that this status is based on."),
     phase: {
       type: "string",
       description:
-        "Validating: the source is looked at. Fetching: a Job fills the first member's volume with it. Seeding: the first member starts. Joining: the others join. Verifying: the data are compared with the source.",
+        "The phase of the restore. Validating: the operator checks the source. Fetching: a Job restores the snapshot to the first member's volume. Seeding: the first member starts. Joining: the other members join. Verifying: the operator compares the data with the source.",
       enum: ["Validating", "Fetching", "Seeding", "Joining", "Verifying", "Completed", "Failed"],
     },
-    clusterUID: text("UID of the EtcdCluster that was made."),
+    clusterUID: text("The UID of the target EtcdCluster."),
     snapshot: {
       type: "object",
-      description: "The snapshot that the source turned out to be.",
+      description: "The snapshot that spec.source resolved to.",
       required: ["storeRef", "key"],
       properties: {
-        storeRef: referenceTo("The EtcdBackupStore that holds it."),
-        key: text("Its key within the bucket, or its path within the volume."),
-        sha256: text("Checksum of its bytes."),
-        revision: counter("Revision that it holds."),
-        clusterID: text("Id of the cluster that it was taken from, in hex."),
-        member: text("The pod that alone gave it, whether the cluster had a quorum or not."),
+        storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
+        key: text("The snapshot's key in the bucket, or its path in the volume."),
+        sha256: text("The SHA-256 checksum of the stored snapshot."),
+        revision: counter("The revision of the snapshot."),
+        clusterID: text("The ID of the cluster that the snapshot was taken from, in hex."),
+        member: text(
+          "The pod that the snapshot was taken from, if the backup named a member and did not require a quorum.",
+        ),
       },
     },
-    restoredRevision: counter("Revision that the new cluster began with."),
-    startedAt: time("When it began."),
-    completedAt: time("When the new cluster was complete."),
-    message: text("What it waits for, or why it failed."),
+    restoredRevision: counter("The revision at which the restored cluster started."),
+    startedAt: time("When the restore started."),
+    completedAt: time("When the restore completed."),
+    message: text("What the restore is waiting for, or why it failed."),
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -157,16 +159,27 @@ export const ETCD_RESTORE: KindDefinition = {
   shortNames: [],
   schema: {
     type: "object",
-    description: "A restore of a snapshot into a new cluster.",
+    description: "EtcdRestore restores a snapshot into a new or an existing cluster.",
     required: ["spec"],
     properties: { spec: ETCD_RESTORE_SPEC, status: ETCD_RESTORE_STATUS },
-    "x-kubernetes-validations": [nameRule("EtcdRestore", 63, "objects are labelled with it")],
+    "x-kubernetes-validations": [nameRule("EtcdRestore", 63, "the name is used as a label value")],
   },
   columns: [
-    { name: "Cluster", type: "string", jsonPath: ".spec.clusterName", description: "The new cluster." },
-    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "How far it is." },
-    { name: "Revision", type: "integer", jsonPath: ".status.restoredRevision", description: "Revision it began with." },
-    { name: "Message", type: "string", jsonPath: ".status.message", description: "What it waits for.", priority: 1 },
+    { name: "Cluster", type: "string", jsonPath: ".spec.clusterName", description: "The target cluster." },
+    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The phase of the restore." },
+    {
+      name: "Revision",
+      type: "integer",
+      jsonPath: ".status.restoredRevision",
+      description: "The revision at which the restored cluster started.",
+    },
+    {
+      name: "Message",
+      type: "string",
+      jsonPath: ".status.message",
+      description: "What the restore is waiting for, or why it failed.",
+      priority: 1,
+    },
     AGE,
   ],
   hasStatus: true,

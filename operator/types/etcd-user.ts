@@ -19,33 +19,33 @@ const PERMISSION = {
   properties: {
     access: {
       type: "string",
-      description: "What the user may do with these keys. Watching is reading, deleting is writing.",
+      description: "The access to these keys. Watching requires read access, and deleting requires write access.",
       enum: ["Read", "Write", "ReadWrite"],
     },
-    key: { ...KEY, description: "This one key." },
-    prefix: { ...KEY, description: "All keys that begin with this, such as /shop/." },
+    key: { ...KEY, description: "A single key." },
+    prefix: { ...KEY, description: "All keys with this prefix, such as /shop/." },
     range: {
       type: "object",
-      description: "All keys from one to another, in the order of their bytes.",
+      description: "A range of keys, in byte order.",
       required: ["from", "to"],
       properties: {
-        from: { ...KEY, description: "The first key." },
-        to: { ...KEY, description: "The key after the last one: it is not in the range." },
+        from: { ...KEY, description: "The start of the range (inclusive)." },
+        to: { ...KEY, description: "The end of the range (exclusive)." },
       },
       "x-kubernetes-validations": [
-        { rule: "self.from < self.to", message: "from must be a key before to: the range would be empty" },
+        { rule: "self.from < self.to", message: "from must sort before to, or the range is empty" },
       ],
     },
     everything: {
       type: "boolean",
       description: "All keys.",
-      "x-kubernetes-validations": [{ rule: "self", message: "everything is true, or left out" }],
+      "x-kubernetes-validations": [{ rule: "self", message: "everything must be true or omitted" }],
     },
   },
   "x-kubernetes-validations": [
     {
       rule: "(has(self.key) ? 1 : 0) + (has(self.prefix) ? 1 : 0) + (has(self.range) ? 1 : 0) + (has(self.everything) ? 1 : 0) == 1",
-      message: "a permission is for one set of keys: write one of key, prefix, range and everything",
+      message: "a permission must set exactly one of key, prefix, range and everything",
     },
   ],
 } as const satisfies Schema;
@@ -53,48 +53,52 @@ const PERMISSION = {
 /** `EtcdUser.spec`. */
 export const ETCD_USER_SPEC = {
   type: "object",
-  description: "Whose user it is, and what it may do.",
+  description: "The user's cluster and permissions.",
   required: ["clusterRef"],
   properties: {
-    clusterRef: referenceTo("The EtcdCluster that the user is for. It needs TLS, as new ones have it."),
+    clusterRef: referenceTo(
+      "The EtcdCluster to create the user in. The cluster must have TLS enabled, which is the default.",
+    ),
     name: {
       type: "string",
-      description: "Name of the user in etcd, and in its certificate; that of this object when left out.",
+      description: "The user name in etcd and in the certificate. Defaults to this object's name.",
       maxLength: 64,
       "x-kubernetes-validations": [
         {
           rule: "self.matches('^[A-Za-z0-9]([-A-Za-z0-9 ._:@]*[A-Za-z0-9])?$')",
-          message: "name must be letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db",
+          message:
+            "name must consist of letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db",
         },
         {
           rule: `!self.startsWith('${MEMBER_NAME_PREFIX}')`,
-          message: "by that name members know each other: write another one",
+          message: "this name is reserved for the members' certificates: choose another name",
         },
       ],
     },
     login: {
       type: "string",
       description:
-        "Certificate, if left out: the certificate names the user. Password: the Secret also has username and password, and its certificate names nobody, as clients of the JSON gateway need it.",
+        "How the user authenticates. Certificate (the default): the certificate identifies the user. Password: the Secret also contains username and password, and its certificate identifies no user, as clients of the JSON gateway require.",
       enum: ["Certificate", "Password"],
     },
     drift: {
       type: "string",
       description:
-        "What happens when the user's roles or permissions are changed in etcd. Repair, if left out: the change is undone. Report: it stays until this spec changes, and the user is not Ready.",
+        "What happens if the user's roles or permissions are changed directly in etcd. Repair (the default): the operator reverts the change. Report: the change stays until this spec changes, and the user is not Ready.",
       enum: ["Repair", "Report"],
     },
     permissions: {
       type: "array",
       description:
-        "What the user may do. The operator puts exactly this into a role of the user's own; without any the user may do nothing but what its other roles allow.",
+        "The user's permissions. The operator keeps exactly these in a role dedicated to the user. Without them, the user has only the permissions of its other roles.",
       maxItems: 64,
       "x-kubernetes-list-type": "atomic",
       items: PERMISSION,
     },
     roles: {
       type: "array",
-      description: "Further roles of the user, which must exist in etcd. The operator does not change them.",
+      description:
+        "Additional roles to grant to the user. They must exist in etcd, and the operator does not modify them.",
       maxItems: 32,
       "x-kubernetes-list-type": "set",
       items: {
@@ -104,7 +108,7 @@ export const ETCD_USER_SPEC = {
         "x-kubernetes-validations": [
           {
             rule: `!self.startsWith('${USER_ROLE_PREFIX}')`,
-            message: "that is the role of another EtcdUser: write its permissions here, too",
+            message: "this role belongs to an EtcdUser: copy its permissions to spec.permissions instead",
           },
         ],
       },
@@ -113,11 +117,11 @@ export const ETCD_USER_SPEC = {
   "x-kubernetes-validations": [
     {
       rule: "self.clusterRef == oldSelf.clusterRef && has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)",
-      message: "clusterRef and name of an EtcdUser cannot change: write another EtcdUser, and delete this one",
+      message: "clusterRef and name are immutable: create another EtcdUser, and delete this one",
     },
     {
       rule: "(has(self.login) && self.login == 'Password') == (has(oldSelf.login) && oldSelf.login == 'Password')",
-      message: "login cannot change, because etcd decides it when a user is made: write another EtcdUser",
+      message: "login is immutable, because etcd fixes it when the user is created: create another EtcdUser",
     },
   ],
 } as const satisfies Schema;
@@ -125,13 +129,15 @@ export const ETCD_USER_SPEC = {
 /** `EtcdUser.status`. */
 export const ETCD_USER_STATUS = {
   type: "object",
-  description: "What has become of the user.",
+  description: "The observed state of the user.",
   // Before the operator has looked, tools that know nothing of this kind take it for not ready (kstatus).
   default: { observedGeneration: -1 },
   properties: {
-    observedGeneration: counter("The metadata.generation that this status is about."),
-    user: text("Name of the user in etcd. Written before it is made: from then on it is the operator's."),
-    clusterUID: text("UID of the EtcdCluster that it was made in."),
+    observedGeneration: counter("The metadata.generation that this status is based on."),
+    user: text(
+      "The user name in etcd. The operator records it before creating the user, and manages that user from then on.",
+    ),
+    clusterUID: text("The UID of the EtcdCluster that the user was created in."),
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -164,33 +170,33 @@ export const ETCD_USER: KindDefinition = {
   shortNames: [],
   schema: {
     type: "object",
-    description: "A user of a cluster, with a role of its own and a Secret of the same name with its certificate.",
+    description: "EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate.",
     required: ["spec"],
     properties: { spec: ETCD_USER_SPEC, status: ETCD_USER_STATUS },
     "x-kubernetes-validations": [
-      nameRule("EtcdUser", 63, "its user is named after it"),
+      nameRule("EtcdUser", 63, "it is the default user name in etcd"),
       {
         // Only new ones have no status. One that is stored has to be able to lose its finalizer.
         rule: `has(self.status) || !(${LIKE_CLUSTER_SECRET})`,
         message:
-          "its Secret would have the name of one that an EtcdCluster has: write another name, and spec.name for the user",
+          "the user's Secret would have a name that is reserved for an EtcdCluster's Secrets: choose another metadata.name, and set the user name in spec.name",
       },
       {
         rule: `(has(self.spec.name) ? self.spec.name : self.metadata.name) != '${ROOT_USER}'`,
-        message: "root is the operator's own user, who may do everything: write another spec.name",
+        message: "the user root is reserved for the operator: choose another spec.name",
       },
     ],
   },
   columns: [
-    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The EtcdCluster." },
-    { name: "User", type: "string", jsonPath: ".status.user", description: "Name of the user in etcd." },
-    conditionColumn("Ready", "Whether the user is as the spec says, and its Secret is there."),
+    { name: "Cluster", type: "string", jsonPath: ".spec.clusterRef.name", description: "The user's cluster." },
+    { name: "User", type: "string", jsonPath: ".status.user", description: "The user name in etcd." },
+    conditionColumn("Ready", "Whether the user matches its spec and its Secret exists."),
     AGE,
     {
       name: "Message",
       type: "string",
       jsonPath: '.status.conditions[?(@.type=="Ready")].message',
-      description: "What it waits for.",
+      description: "The message of the Ready condition.",
       priority: 1,
     },
   ],

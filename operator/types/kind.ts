@@ -41,7 +41,7 @@ export const AGE: Column = {
   name: "Age",
   type: "date",
   jsonPath: ".metadata.creationTimestamp",
-  description: "Time since it was made.",
+  description: "Time since the object was created.",
 };
 
 /** A column that shows whether a condition holds. */

@@ -97,17 +97,19 @@ const isComplete: [Exclude<keyof Manifest, Listed>, Exclude<Listed, keyof Manife
 /** Reads a manifest; further fields are left out. */
 export function parseManifest(text: string): ParsedManifest {
   const value = isComplete && objectOf(text);
-  if (!value) return foreign("it is no JSON object");
+  if (!value) return foreign("it is not a JSON object");
   const { formatVersion } = value;
-  if (typeof formatVersion !== "number") return foreign("it names no formatVersion");
+  if (typeof formatVersion !== "number") return foreign("it has no formatVersion");
   if (formatVersion > MANIFEST_FORMAT) {
-    return foreign(`it has formatVersion ${String(formatVersion)}, written by a newer release; restore it with that`);
+    return foreign(
+      `it has formatVersion ${String(formatVersion)}, written by a newer release; restore it with that release`,
+    );
   }
   const wrong =
     TEXTS.find((name) => typeof value[name] !== "string") ??
     COUNTERS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
-  if (wrong !== undefined) return foreign(`its field ${wrong} is missing or wrong`);
-  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreign("its field sha256 is missing or wrong");
+  if (wrong !== undefined) return foreign(`its field ${wrong} is missing or invalid`);
+  if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreign("its field sha256 is missing or invalid");
   const optional = OPTIONAL_TEXTS.filter((name) => typeof value[name] === "string");
   const fields = ["formatVersion", ...TEXTS, ...optional, ...COUNTERS].map((name) => [name, value[name]]);
   return { kind: "Manifest", manifest: Object.fromEntries(fields) as Manifest };

@@ -3,48 +3,50 @@ import type { Schema } from "./schema.ts";
 /** `spec.image`: what the members run. */
 export const IMAGE = {
   type: "object",
-  description: "Image of the members; the operator's own when left out.",
+  description: "The members' container image. Defaults to the operator's image.",
   default: {},
   properties: {
     repository: {
       type: "string",
-      description: "Repository without tag, such as registry.example.com/kvorum. The operator's own when left out.",
+      description:
+        "The image repository without a tag, such as registry.example.com/kvorum. Defaults to the operator's repository.",
       minLength: 1,
       maxLength: 255,
       "x-kubernetes-validations": [
         {
           rule: "!self.contains('@') && self.matches('^[a-zA-Z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*$') && !self.matches('^[^/]*:[0-9]+$')",
-          message: "must be a repository alone: write the tag as spec.version and the digest as spec.image.digest",
+          message:
+            "must be a repository without a tag or digest: set the tag in spec.version and the digest in spec.image.digest",
         },
       ],
     },
     digest: {
       type: "string",
-      description: "Exact image, whatever the tag says: sha256: and 64 hex digits.",
+      description: "The image digest: sha256: followed by 64 hex digits. Takes precedence over the tag.",
       maxLength: 71,
       "x-kubernetes-validations": [
         {
           rule: "self.matches('^sha256:[0-9a-f]{64}$')",
-          message: "must be sha256: and 64 lower-case hex digits, as `docker images --digests` prints it",
+          message: "must be sha256: followed by 64 lower-case hex digits, as printed by `docker images --digests`",
         },
       ],
     },
     pullPolicy: {
       type: "string",
-      description: "When a node pulls the image.",
+      description: "The image pull policy.",
       enum: ["IfNotPresent", "Always", "Never"],
       default: "IfNotPresent",
     },
     pullSecrets: {
       type: "array",
-      description: "Secrets with which the image is pulled.",
+      description: "The Secrets used to pull the image.",
       maxItems: 8,
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["name"],
       items: {
         type: "object",
         required: ["name"],
-        properties: { name: { type: "string", description: "Name of the Secret.", minLength: 1, maxLength: 253 } },
+        properties: { name: { type: "string", description: "The name of the Secret.", minLength: 1, maxLength: 253 } },
       },
     },
   },

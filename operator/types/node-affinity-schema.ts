@@ -25,7 +25,7 @@ const REQUIREMENTS = {
     "x-kubernetes-validations": [
       {
         rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)",
-        message: "write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist",
+        message: "set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist",
       },
     ],
   },
@@ -69,7 +69,13 @@ export const NODE_AFFINITY = {
         type: "object",
         required: ["weight", "preference"],
         properties: {
-          weight: { type: "integer", format: "int32", description: "Weight of the term.", minimum: 1, maximum: 100 },
+          weight: {
+            type: "integer",
+            format: "int32",
+            description: "The weight of the term.",
+            minimum: 1,
+            maximum: 100,
+          },
           preference: TERM,
         },
       },

@@ -6,17 +6,17 @@ const LABEL_VALUE_PATTERN = "^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$";
 export const POD_METADATA = {
   type: "object",
   description:
-    "Labels and annotations of the members' pods and of the pods of the cluster's Jobs. A change restarts the members one at a time. The operator's own labels win, and keys that begin with kvorum.io/ are ignored.",
+    "Labels and annotations for the members' pods and the pods of the cluster's Jobs. A change triggers a rolling restart. The operator's own labels take precedence, and keys that start with kvorum.io/ are ignored.",
   properties: {
     labels: {
       type: "object",
-      description: "Additional labels of the pods.",
+      description: "Additional pod labels.",
       maxProperties: 32,
       additionalProperties: { type: "string", maxLength: 63, pattern: LABEL_VALUE_PATTERN },
     },
     annotations: {
       type: "object",
-      description: "Additional annotations of the pods.",
+      description: "Additional pod annotations.",
       maxProperties: 64,
       additionalProperties: { type: "string", maxLength: 4096 },
     },

@@ -8,7 +8,7 @@ export const NAME_REFERENCE = {
   properties: {
     name: {
       type: "string",
-      description: "Name of the object, in the same namespace.",
+      description: "The name of the object, in the same namespace.",
       maxLength: 253,
       "x-kubernetes-validations": [
         {

@@ -7,18 +7,22 @@ const LABEL_VALUE = { type: "string", maxLength: 63 } as const;
 const TOLERATION = {
   type: "object",
   properties: {
-    key: { type: "string", description: "Key of the taint; empty with operator Exists tolerates all.", maxLength: 317 },
+    key: {
+      type: "string",
+      description: "The taint key. An empty key with operator Exists tolerates all taints.",
+      maxLength: 317,
+    },
     operator: { type: "string", description: "How the value is compared.", enum: ["Equal", "Exists"] },
-    value: { ...LABEL_VALUE, description: "Value of the taint, with operator Equal." },
+    value: { ...LABEL_VALUE, description: "The taint value, for operator Equal." },
     effect: {
       type: "string",
-      description: "Effect of the taint; all when left out.",
+      description: "The taint effect to tolerate. Defaults to all effects.",
       enum: ["NoSchedule", "PreferNoSchedule", "NoExecute"],
     },
     tolerationSeconds: {
       type: "integer",
       format: "int64",
-      description: "How long a NoExecute taint is tolerated; for ever when left out.",
+      description: "How many seconds a NoExecute taint is tolerated. If unset, it is tolerated forever.",
     },
   },
 } as const satisfies Schema;
@@ -29,21 +33,21 @@ const TOPOLOGY_SPREAD = {
   properties: {
     topologyKey: {
       type: "string",
-      description: "Label of nodes whose values are the places to spread over, such as topology.kubernetes.io/zone.",
+      description: "The node label whose values are the topology domains, such as topology.kubernetes.io/zone.",
       minLength: 1,
       maxLength: 317,
     },
     maxSkew: {
       type: "integer",
       format: "int32",
-      description: "How many members more one place may hold than another.",
+      description: "The maximum difference between the numbers of members in two domains.",
       default: 1,
       minimum: 1,
       maximum: 7,
     },
     whenUnsatisfiable: {
       type: "string",
-      description: "What to do with a pod that would break this: run it anyway, or leave it pending.",
+      description: "What to do with a pod that would violate the constraint: schedule it anyway, or leave it pending.",
       enum: ["ScheduleAnyway", "DoNotSchedule"],
       default: "ScheduleAnyway",
     },
@@ -53,20 +57,20 @@ const TOPOLOGY_SPREAD = {
 /** `spec.scheduling`: where the pods run. */
 export const SCHEDULING = {
   type: "object",
-  description: "Where the pods run.",
+  description: "Scheduling constraints for the pods.",
   default: {},
   properties: {
     podAntiAffinity: {
       type: "string",
       description:
-        "Whether two members may share a node: Preferred avoids it, Required leaves a pod pending instead, None does not care.",
+        "Anti-affinity between members. Preferred avoids placing two members on one node. Required leaves a pod pending instead. None sets no anti-affinity.",
       enum: ["Preferred", "Required", "None"],
       default: "Preferred",
     },
     topologySpread: {
       type: "array",
       description:
-        "How members spread over groups of nodes. Over zones, as far as possible, when left out; [] for not at all.",
+        "How members are spread across topology domains. Defaults to a best-effort spread across zones. [] disables spreading.",
       maxItems: 8,
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["topologyKey"],
@@ -82,12 +86,12 @@ export const SCHEDULING = {
     nodeAffinity: NODE_AFFINITY,
     tolerations: {
       type: "array",
-      description: "Taints of nodes that the pods tolerate.",
+      description: "The pods' tolerations.",
       maxItems: 32,
       "x-kubernetes-list-type": "atomic",
       items: TOLERATION,
     },
-    priorityClassName: { type: "string", description: "PriorityClass of the pods.", maxLength: 253 },
+    priorityClassName: { type: "string", description: "The pods' PriorityClass.", maxLength: 253 },
   },
 } as const satisfies Schema;
 
@@ -109,9 +113,9 @@ const RESOURCE_LIST = {
 /** `spec.resources`: what a member's container asks for and may use. */
 export const RESOURCES = {
   type: "object",
-  description: "What the container of a member asks for and may use at most.",
+  description: "Resource requests and limits of each member's container.",
   properties: {
-    requests: { ...RESOURCE_LIST, description: "What a node must have free, such as cpu: 500m and memory: 1Gi." },
-    limits: { ...RESOURCE_LIST, description: "What it may use at most. Too little memory ends the process." },
+    requests: { ...RESOURCE_LIST, description: "Resource requests, such as cpu: 500m and memory: 1Gi." },
+    limits: { ...RESOURCE_LIST, description: "Resource limits. A member that exceeds its memory limit is killed." },
   },
 } as const satisfies Schema;

@@ -46,7 +46,7 @@ const fields = Object.entries(FLAGS_WITH_A_FIELD)
 /** `spec.server.extraArgs`: whatever else the server can be told. */
 export const EXTRA_ARGS = {
   type: "array",
-  description: "More flags for the server, for those that have no field here. See the reference of the server's flags.",
+  description: "Additional server flags that have no field in this spec. See docs/server/flags.md.",
   maxItems: 32,
   "x-kubernetes-list-type": "map",
   "x-kubernetes-list-map-keys": ["name"],
@@ -56,28 +56,28 @@ export const EXTRA_ARGS = {
     properties: {
       name: {
         type: "string",
-        description: "Name of the flag without dashes, such as max-txn-ops.",
+        description: "The flag name without leading dashes, such as max-txn-ops.",
         maxLength: 64,
         "x-kubernetes-validations": [
           {
             rule: "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",
-            message: "must be the name of a flag without leading dashes and without its value, such as max-txn-ops",
+            message: "must be a flag name without leading dashes or a value, such as max-txn-ops",
           },
         ],
       },
-      value: { type: "string", description: "Value of the flag, such as 256 or true.", maxLength: 1024 },
+      value: { type: "string", description: "The flag value, such as 256 or true.", maxLength: 1024 },
     },
     "x-kubernetes-validations": [
       {
         rule: `!(self.name in {${fields}})`,
-        message: "this flag has a field of its own in spec.server: write that instead",
-        messageExpression: `'--' + self.name + ' has a field of its own: write ' + {${fields}}[self.name] + ' instead'`,
+        message: "this flag has its own field in spec.server: set that field instead",
+        messageExpression: `'--' + self.name + ' has its own field: set ' + {${fields}}[self.name] + ' instead'`,
         fieldPath: ".name",
       },
       {
         rule: `!(self.name in [${owned}]) && ${prefixes}`,
-        message: "the operator sets this flag itself: leave it out",
-        messageExpression: "'--' + self.name + ' is set by the operator alone: leave it out'",
+        message: "this flag is managed by the operator: remove it",
+        messageExpression: "'--' + self.name + ' is managed by the operator: remove it'",
         fieldPath: ".name",
       },
     ],

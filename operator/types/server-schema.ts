@@ -5,18 +5,20 @@ import { EXTRA_ARGS } from "./server-flags.ts";
 
 const AUTO_COMPACTION = {
   type: "object",
-  description: "What history to keep. Without it all history is kept until a client compacts (kube-apiserver does).",
+  description:
+    "Automatic compaction of the key history. If unset, all history is kept until a client compacts it, as kube-apiserver does.",
   required: ["retention"],
   properties: {
     mode: {
       type: "string",
-      description: "Whether history is measured as a time or as a number of revisions.",
+      description: "Whether retention is a duration (Periodic) or a number of revisions (Revision).",
       enum: ["Periodic", "Revision"],
       default: "Periodic",
     },
     retention: {
       type: "string",
-      description: "What to keep: a duration such as 1h with mode Periodic, a number of revisions with mode Revision.",
+      description:
+        "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision.",
       maxLength: 32,
     },
   },
@@ -40,37 +42,41 @@ const fiveTimes = (value: string): string => Array.from({ length: 5 }, () => val
 /** `spec.server`: how the server runs. */
 export const SERVER = {
   type: "object",
-  description: "How the server runs.",
+  description: "Server settings.",
   default: {},
   properties: {
     compatibility: {
       type: "string",
       description:
-        "The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.",
+        "The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.",
       enum: ["v3.6", "v3.7"],
     },
     quotaBackendBytes: {
       ...QUANTITY,
       description:
-        "Size of the data at which writes are refused, at most half of storage.size: a member that catches up holds the old data and the new for a while. Half of storage.size, and at most 8Gi, when left out.",
+        "The database size at which the cluster rejects writes. It must be at most half of storage.size, because a member that installs a snapshot briefly holds two copies of the data. Defaults to half of storage.size, up to 8Gi.",
     },
     autoCompaction: AUTO_COMPACTION,
     snapshotCount: {
       type: "integer",
       format: "int64",
-      description: "Applied entries after which the log is covered by a new snapshot; 10000 when left out.",
+      description: "The number of applied entries that triggers a Raft snapshot. Defaults to 10000.",
       "x-kubernetes-validations": [
-        { rule: "self >= 100 && self <= 10000000", message: "snapshotCount must be 100 to 10000000; 10000 suits most" },
+        {
+          rule: "self >= 100 && self <= 10000000",
+          message: "snapshotCount must be 100 to 10000000; 10000 suits most clusters",
+        },
       ],
     },
     heartbeatInterval: {
       ...DURATION,
-      description: "Time between two heartbeats of the leader: about one round trip between members.",
+      description: "The interval between the leader's heartbeats. Use about one round-trip time between members.",
       default: "100ms",
     },
     electionTimeout: {
       ...DURATION,
-      description: "Time without a leader before an election: ten round trips between members, at most 50s.",
+      description:
+        "How long a follower waits for the leader before it starts an election. Use about ten round-trip times, and at most 50s.",
       default: "1s",
     },
     extraArgs: EXTRA_ARGS,
@@ -78,13 +84,13 @@ export const SERVER = {
   "x-kubernetes-validations": [
     {
       rule: `!${isDuration("heartbeatInterval")} || (duration(self.heartbeatInterval) >= duration('10ms') && duration(self.heartbeatInterval) <= duration('5s'))`,
-      message: "heartbeatInterval must be 10ms to 5s: write about one round trip between members, such as 100ms",
+      message: "heartbeatInterval must be 10ms to 5s: use about one round-trip time between members, such as 100ms",
       fieldPath: ".heartbeatInterval",
     },
     {
       rule: `!${isDuration("heartbeatInterval")} || !${isDuration("electionTimeout")} || (duration(self.electionTimeout) >= ${fiveTimes("duration(self.heartbeatInterval)")} && duration(self.electionTimeout) <= duration('50s'))`,
       message:
-        "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: write 10 times heartbeatInterval",
+        "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: use 10 times heartbeatInterval",
       fieldPath: ".electionTimeout",
     },
   ],
@@ -96,6 +102,7 @@ const asks36 = (object: string): string =>
 /** A member of 3.6 does not start on data of 3.7. Only a change is refused, so the status can always be written. */
 export const DOWNGRADE_COMES_FIRST = {
   rule: `!${asks36("self")} || ${asks36("oldSelf")} || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'`,
-  message: "the data are of 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0",
+  message:
+    "the storage version is 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0",
   fieldPath: ".spec.server.compatibility",
 } as const;

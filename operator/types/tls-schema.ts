@@ -13,32 +13,33 @@ export type TlsMode = FromSchema<typeof MODE>;
 export const TLS = {
   type: "object",
   description:
-    "TLS between clients and members, and among members. The operator makes an authority for the cluster, and certificates that it renews; what an application needs is in the Secret NAME-connection.",
+    "TLS for client and peer traffic. By default, the operator creates a CA for the cluster, and issues and renews the certificates. Applications find their certificate in the Secret NAME-connection.",
   properties: {
     mode: {
       ...MODE,
       description:
-        "Disabled: plain HTTP. Optional: members take clients and each other with and without TLS, on the same ports, which is how a cluster changes while it serves. Required: only with a certificate of the cluster's authority. Left out, a new cluster begins with Required, one that adopts volumes with Optional, and any other stays as it is.",
+        "Disabled: plain HTTP. Optional: members accept both TLS and plaintext on the same ports, which lets a running cluster switch modes. Required: clients and peers need a certificate from the cluster's CA. If unset, a new cluster uses Required and an existing cluster keeps its mode. A cluster that adopts volumes uses the mode recorded on their PVCs; without a record it uses Optional, or Required if auth.enabled is true.",
     },
     authoritySecretRef: referenceTo(
-      "A Secret with an authority of yours, in tls.crt and tls.key, from which the operator makes the certificates instead of one of its own. It needs the label kvorum.io/authority-of with the name of this EtcdCluster.",
+      "A Secret with your own CA in tls.crt and tls.key. The operator signs the certificates with it instead of creating a CA. The Secret needs the label kvorum.io/authority-of, set to the name of this EtcdCluster.",
     ),
     issuerRef: {
       type: "object",
       description:
-        "An issuer of cert-manager that signs the cluster's authority. It must be able to issue CA certificates, and the operator's chart needs certManager.enabled.",
+        "A cert-manager issuer that signs the cluster's CA. It must be able to issue CA certificates. Requires the chart value certManager.enabled.",
       required: ["name"],
       properties: {
-        name: { ...NAME_REFERENCE.properties.name, description: "Name of the issuer." },
+        name: { ...NAME_REFERENCE.properties.name, description: "The name of the issuer." },
         kind: {
           type: "string",
-          description: "Issuer if left out; ClusterIssuer, or the kind of an external issuer.",
+          description:
+            "The kind of the issuer: Issuer (the default), ClusterIssuer, or the kind of an external issuer.",
           minLength: 1,
           maxLength: 63,
         },
         group: {
           type: "string",
-          description: "API group of an external issuer; cert-manager.io if left out.",
+          description: "The API group of an external issuer. Defaults to cert-manager.io.",
           minLength: 1,
           maxLength: 253,
         },
@@ -47,23 +48,25 @@ export const TLS = {
     secrets: {
       type: "object",
       description:
-        "Certificates that you bring and renew, instead of an authority: Secrets with tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of with the name of this EtcdCluster. The operator checks and copies them. Such a cluster has no EtcdUsers.",
+        "User-provided certificates, which you issue and renew. Each Secret needs tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of, set to the name of this EtcdCluster. The operator validates and copies them. EtcdUsers are not supported with user-provided certificates.",
       required: ["members", "operator"],
       properties: {
         members: referenceTo(
-          "For the members, as servers and as clients. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names.",
+          "The members' certificate, for server and client authentication. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names.",
         ),
-        operator: referenceTo("For the operator. Common name: root."),
-        backup: referenceTo("For the Jobs of backups, which otherwise use the operator's. Common name: root."),
+        operator: referenceTo("The operator's client certificate. Common name: root."),
+        backup: referenceTo(
+          "The client certificate of backup Jobs. Common name: root. Defaults to the operator's certificate.",
+        ),
         connection: referenceTo(
-          "For applications, which find it in the Secret NAME-connection. Without it there is none.",
+          "The client certificate for applications, which the operator copies to the Secret NAME-connection. If unset, that Secret is not created.",
         ),
       },
     },
     names: {
       type: "array",
       description:
-        "More DNS names and addresses under which clients reach the members, for their certificate: those of a load balancer, for instance.",
+        "Additional DNS names and IP addresses for the members' certificate, such as those of a load balancer.",
       maxItems: 32,
       "x-kubernetes-list-type": "set",
       items: {
@@ -72,7 +75,7 @@ export const TLS = {
         "x-kubernetes-validations": [
           {
             rule: "self.matches('^([*][.])?([0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?[.])*[0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?$') || self.matches('^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*$')",
-            message: "must be a DNS name, *.DOMAIN or an IP address, without scheme and port",
+            message: "must be a DNS name, *.DOMAIN or an IP address, without a scheme or port",
           },
         ],
       },
@@ -81,11 +84,11 @@ export const TLS = {
   "x-kubernetes-validations": [
     {
       rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)",
-      message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both",
+      message: "issuerRef and authoritySecretRef are mutually exclusive: set only one",
     },
     {
       rule: "!has(self.secrets) || (!has(self.issuerRef) && !has(self.authoritySecretRef))",
-      message: "with secrets the operator signs nothing: leave issuerRef and authoritySecretRef out",
+      message: "secrets cannot be combined with issuerRef or authoritySecretRef: remove one of them",
     },
   ],
 } as const satisfies Schema;
@@ -94,5 +97,5 @@ export const TLS = {
 export const TLS_MODE_NOW = {
   ...MODE,
   description:
-    "How clients reach every member now: without TLS as long as one takes none with it, and with TLS alone while one asks for it.",
+    "The TLS mode in effect across all members: Disabled while any member does not accept TLS, and Required while any member requires it.",
 } as const satisfies Schema;

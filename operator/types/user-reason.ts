@@ -3,20 +3,20 @@
  * cluster are.
  */
 export const USER_REASONS = {
-  UserReady: "the user is as the spec says, and its Secret is there",
-  MakingUser: "the user, its role or its Secret is being made or changed",
-  NameReserved: "by a certificate of that name the operator or a member is known",
-  NameTaken: "another EtcdUser has the same user",
-  UserExists: "the user exists in etcd, and no EtcdUser has made it; it is not touched",
-  SecretExists: "there is a Secret of that name that belongs to somebody else; it is not touched",
-  ClusterNotFound: "there is no EtcdCluster of that name",
+  UserReady: "the user matches its spec, and its Secret exists",
+  MakingUser: "the user, its role or its Secret is being created or updated",
+  NameReserved: "the name is reserved for the operator or the members",
+  NameTaken: "another EtcdUser manages the same user",
+  UserExists: "the user exists in etcd and was not created by an EtcdUser; the operator leaves it unchanged",
+  SecretExists: "a Secret of the same name has another owner; the operator leaves it unchanged",
+  ClusterNotFound: "the EtcdCluster does not exist",
   ClusterDeleted: "the EtcdCluster is being deleted",
-  ClusterPaused: "the operator leaves the cluster alone, because its spec.paused says so",
-  TlsRequired: "the cluster's members do not all take clients with a certificate",
-  NoAuthority: "the cluster has certificates that were brought, and no authority to sign the user's",
-  ClusterUnavailable: "no member of the cluster could be asked",
-  ChangeRefused: "etcd refuses a change of the user or its role; it is tried again",
-  Drifted: "the user or its role was changed in etcd, and spec.drift says to leave it so",
+  ClusterPaused: "the EtcdCluster is paused",
+  TlsRequired: "not all members accept TLS clients",
+  NoAuthority: "the cluster uses user-provided certificates, so the operator has no CA to sign the user's certificate",
+  ClusterUnavailable: "no member of the cluster responds",
+  ChangeRefused: "etcd rejects a change to the user or its role; the operator retries",
+  Drifted: "the user or its role was changed in etcd, and spec.drift is Report",
   Deleting: "the user is being deleted",
 } as const;
 

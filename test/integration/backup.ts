@@ -480,10 +480,10 @@ async function refusals(scene: Scene, backup: StoredBackup): Promise<void> {
     if (readdirSync(dataDir).length > 0) verdicts.check(false, `${what}: the volume was touched: ${contents(dataDir)}`);
   };
   writeFileSync(file, flipped);
-  await refused("one flipped byte", backup.key, "Damaged", /is damaged: its SHA-256 is .*; take another backup$/);
-  checkFailure(await verify(scene, backup.key), "verifying one flipped byte", "Damaged", /is damaged: its SHA-256 is/);
+  await refused("one flipped byte", backup.key, "Damaged", /is corrupt: its SHA-256 is .*; use another backup$/);
+  checkFailure(await verify(scene, backup.key), "verifying one flipped byte", "Damaged", /is corrupt: its SHA-256 is/);
   writeFileSync(file, whole.subarray(0, Math.floor(whole.length / 3)));
-  await refused("cut short", backup.key, "Damaged", /is damaged: its SHA-256 is/);
+  await refused("cut short", backup.key, "Damaged", /is corrupt: its SHA-256 is/);
   writeFileSync(file, whole);
   const verified = await verify(scene, backup.key, "--sha256", backup.sha256);
   verdicts.check(verified.result?.ok === true, "whole again, it is verified");
@@ -497,23 +497,28 @@ async function refusals(scene: Scene, backup: StoredBackup): Promise<void> {
     "a bare file cut short",
     place("short.db", whole.subarray(0, 9_000_000)),
     "Damaged",
-    /9000000 bytes and no hash/,
+    /9000000 bytes and no trailing hash/,
   );
   await refused(
     "a foreign file",
     place("notes.txt", "notes\n".repeat(9999)),
     "Foreign",
-    /is no snapshot of etcd or Kvorum; correct the key$/,
+    /is not an etcd or Kvorum snapshot; correct the key$/,
   );
-  await refused("an empty file", place("empty.db", ""), "Foreign", /is no snapshot of etcd or Kvorum/);
-  await refused("a missing backup", keyOf("never-taken"), "BackupNotFound", /^there is no ns\/x\/uid-x\/never-taken/);
+  await refused("an empty file", place("empty.db", ""), "Foreign", /is not an etcd or Kvorum snapshot/);
+  await refused(
+    "a missing backup",
+    keyOf("never-taken"),
+    "BackupNotFound",
+    /^ns\/x\/uid-x\/never-taken\S* does not exist/,
+  );
   const manifest = gateway.file(`team-a/${manifestKey(backup.key)}`);
   const text = readFileSync(manifest, "utf8");
   writeFileSync(manifest, "hello");
-  await refused("a foreign manifest", backup.key, "Foreign", /is no manifest of a backup/);
+  await refused("a foreign manifest", backup.key, "Foreign", /is not a backup manifest/);
   writeFileSync(manifest, text);
   mkdirSync(join(dataDir, "photos"));
-  checkFailure(await restore(scene, backup.key, dataDir), "an occupied volume", "VolumeOccupied", /holds photos/);
+  checkFailure(await restore(scene, backup.key, dataDir), "an occupied volume", "VolumeOccupied", /contains photos/);
   verdicts.check(
     contents(dataDir) === JSON.stringify([join(dataDir, "photos")]),
     "in all of this no volume was touched",
@@ -536,13 +541,13 @@ async function storeTroubles(scene: Scene): Promise<void> {
     await upload(scene, "third", {}, wrong),
     "a wrong key",
     "StoreRefused",
-    /SignatureDoesNotMatch.*check the keys in the store's Secret, or/,
+    /SignatureDoesNotMatch.*check the credentials in the store's Secret, or/,
   );
   checkFailure(
     await upload(scene, "third", {}, unknown),
     "an unknown key",
     "StoreRefused",
-    /UserNotFound.*check the keys in the store's Secret, or/,
+    /UserNotFound.*check the credentials in the store's Secret, or/,
   );
   checkFailure(
     await upload(scene, "third", {}, { bucket: "nowhere" }),
@@ -565,19 +570,13 @@ async function storeTroubles(scene: Scene): Promise<void> {
       void gateway.stop();
     },
   });
-  checkFailure(
-    broken,
-    "a store that goes down in the middle",
-    "StoreUnreachable",
-    /sending part|aborting|beginning/,
-    1,
-  );
-  checkFailure(await upload(scene, "fourth"), "a store that is down", "StoreUnreachable", /looking for .* failed/, 1);
+  checkFailure(broken, "a store that goes down in the middle", "StoreUnreachable", /sending part|aborting|starting/, 1);
+  checkFailure(await upload(scene, "fourth"), "a store that is down", "StoreUnreachable", /looking up .* failed/, 1);
   checkFailure(
     await restore(scene, keyOf("first"), dataDir),
     "a restore from a store that is down",
     "StoreUnreachable",
-    /looking for/,
+    /looking up/,
     1,
   );
   verdicts.check(readdirSync(dataDir).length === 0, "no volume was touched");

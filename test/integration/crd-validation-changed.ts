@@ -20,13 +20,13 @@ const row = (title: string, before: Manifest, change: unknown, sentence: string,
 });
 
 const RESTORED = { bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } };
-const CLASS = "storage.storageClassName cannot change: write the former one";
-const SHRINK = "storage.size must not be less than the volumes have, because they cannot shrink";
-const BOOTSTRAP = "bootstrap.restore cannot change after the cluster was made";
-const RESTORE = "an EtcdRestore cannot change: write another one, or change the EtcdCluster that it made";
-const BACKUP = "clusterRef, storeRef and member of an EtcdBackup cannot change";
-const USER = "clusterRef and name of an EtcdUser cannot change";
-const MOVE = "a store cannot move between s3 and persistentVolumeClaim";
+const CLASS = "storage.storageClassName is immutable: revert the change";
+const SHRINK = "storage.size must not be less than the current volume size, because volumes cannot shrink";
+const BOOTSTRAP = "bootstrap.restore is immutable after the cluster is created";
+const RESTORE = "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created";
+const BACKUP = "clusterRef, storeRef and member are immutable";
+const USER = "clusterRef and name are immutable";
+const MOVE = "a store cannot switch between s3 and persistentVolumeClaim";
 
 /** All changes that have to be refused. */
 export const CHANGED: readonly ChangedRow[] = [
@@ -68,7 +68,7 @@ export const CHANGED: readonly ChangedRow[] = [
     "another class of a load balancer",
     cluster({ tls: { mode: "Required" }, service: { type: "LoadBalancer" } }, "c-lb"),
     { spec: { service: { loadBalancerClass: "example.com/inner" } } },
-    "loadBalancerClass cannot change while there is a load balancer: write type ClusterIP first",
+    "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first",
   ),
   row("a StorageClass that comes later", cluster({}, "c5"), { spec: { storage: { storageClassName: "fast" } } }, CLASS),
   row(
@@ -85,39 +85,39 @@ export const CHANGED: readonly ChangedRow[] = [
     "storage that shrinks below the quota",
     cluster({ server: { quotaBackendBytes: "5Gi" } }, "c11"),
     { spec: { server: { quotaBackendBytes: "7Gi" } } },
-    "server.quotaBackendBytes must be at most half of storage.size",
+    "server.quotaBackendBytes must be greater than 0 and at most half of storage.size",
   ),
   row("a backup of another cluster", backup({}, "b1"), { spec: { clusterRef: { name: "y" } } }, BACKUP),
   row(
     "a backup that turns to the volume",
     backup({ member: "x-1" }, "b3"),
     { spec: { fromVolume: true } },
-    "fromVolume of an EtcdBackup cannot change",
+    "fromVolume is immutable",
   ),
   row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP),
   row(
     "another bucket",
     bucket({}, "s1"),
     { spec: { s3: { bucket: "others" } } },
-    "bucket cannot change, or the backups in it would be lost",
+    "bucket is immutable, because existing backups would become unreachable",
   ),
   row(
     "another prefix",
     bucket({}, "s2"),
     { spec: { s3: { prefix: "more" } } },
-    "prefix cannot change, or the backups below it would be lost",
+    "prefix is immutable, because existing backups would become unreachable",
   ),
   row(
     "another claim",
     volume({}, "s3"),
     { spec: { persistentVolumeClaim: { claimName: "others" } } },
-    "claimName cannot change, or the backups in it would be lost",
+    "claimName is immutable, because existing backups would become unreachable",
   ),
   row(
     "another folder",
     volume({}, "s4"),
     { spec: { persistentVolumeClaim: { path: "more" } } },
-    "path cannot change, or the backups in it would be lost",
+    "path is immutable, because existing backups would become unreachable",
   ),
   row(
     "a store that moves to a volume",
@@ -130,5 +130,5 @@ export const CHANGED: readonly ChangedRow[] = [
   row("another template of a restore", restore({}, "r3"), { spec: { template: { replicas: 5 } } }, RESTORE),
   row("a user of another cluster", user({}, "u1"), { spec: { clusterRef: { name: "y" } } }, USER),
   row("another name of a user", user({}, "u2"), { spec: { name: "other" } }, USER),
-  row("another login of a user", user({}, "u3"), { spec: { login: "Password" } }, "login cannot change"),
+  row("another login of a user", user({}, "u3"), { spec: { login: "Password" } }, "login is immutable"),
 ];

@@ -21,18 +21,18 @@ const row = (title: string, manifest: Manifest, sentence: string): InvalidRow =>
 const flag = (name: string, value = "1"): Manifest => cluster({ server: { extraArgs: [{ name, value }] } });
 
 const CLUSTER_NAME =
-  "the name of an EtcdCluster must have at most 52 characters, lower-case letters, digits and '-', and begin with a letter";
-const REPLICAS = "replicas must be 0 to 7: write 1, 3 or 5, or 0 to hibernate";
+  "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter";
+const REPLICAS = "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate";
 const SIZE = "storage.size must be a quantity of at least 256Mi, such as 10Gi";
-const QUOTA = "server.quotaBackendBytes must be at most half of storage.size, and more than 0";
+const QUOTA = "server.quotaBackendBytes must be greater than 0 and at most half of storage.size";
 const ELECTION = "electionTimeout must be at least 5 times heartbeatInterval and at most 50s";
 const DURATION = "must be a duration such as 100ms, 30s, 5m or 720h";
 const CRON = "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *'";
-const BUCKET = "bucket must be a bucket's name: 3 to 63 lower-case letters";
-const USER = "a bucket is used by somebody: write either credentialsSecretRef, or serviceAccountName";
-const ENDPOINT = "endpoint must be a URL of a server alone, such as https://s3.example.com:9000";
-const PREFIX = "prefix must be a path without '/' at its ends and without '..'";
-const RESTORE_NAME = "clusterName must be a name for an EtcdCluster: at most 52";
+const BUCKET = "bucket must be a bucket name of 3 to 63 lower-case letters";
+const USER = "s3 requires credentials: set exactly one of credentialsSecretRef and serviceAccountName";
+const ENDPOINT = "endpoint must be a URL without a path, such as https://s3.example.com:9000";
+const PREFIX = "prefix must be a path without a leading or trailing '/' and without '..'";
+const RESTORE_NAME = "clusterName must be a valid EtcdCluster name: at most 52";
 
 const CLUSTERS: readonly InvalidRow[] = [
   row("a cluster whose name is too long for its pods' labels", cluster({}, "x".repeat(53)), CLUSTER_NAME),
@@ -51,23 +51,27 @@ const CLUSTERS: readonly InvalidRow[] = [
     cluster({ storage: { sizeGi: 3 } }),
     'unknown field "spec.storage.sizeGi"',
   ),
-  row("a version that is none", cluster({ version: "latest" }), "must be a release of Kvorum such as 0.2.0"),
-  row("etcd's spelling of a version", cluster({ version: "v3.6.1" }), "must be a release of Kvorum such as 0.2.0"),
-  row("a repository with a tag", cluster({ image: { repository: "host/kvorum:1" } }), "must be a repository alone"),
+  row("a version that is none", cluster({ version: "latest" }), "must be a Kvorum version such as 0.2.0"),
+  row("etcd's spelling of a version", cluster({ version: "v3.6.1" }), "must be a Kvorum version such as 0.2.0"),
+  row(
+    "a repository with a tag",
+    cluster({ image: { repository: "host/kvorum:1" } }),
+    "must be a repository without a tag or digest",
+  ),
   row(
     "a repository with a digest",
     cluster({ image: { repository: `kvorum@sha256:${"0".repeat(64)}` } }),
-    "must be a repository alone",
+    "must be a repository without a tag or digest",
   ),
   row(
     "a digest without its algorithm",
     cluster({ image: { digest: "0".repeat(64) } }),
-    "must be sha256: and 64 lower-case hex digits",
+    "must be sha256: followed by 64 lower-case hex digits",
   ),
   row(
     "a digest that is too short",
     cluster({ image: { digest: "sha256:abc" } }),
-    "must be sha256: and 64 lower-case hex digits",
+    "must be sha256: followed by 64 lower-case hex digits",
   ),
   row(
     "a pull policy that there is not",
@@ -84,38 +88,42 @@ const CLUSTERS: readonly InvalidRow[] = [
   row(
     "a client who is nobody",
     cluster({ access: { clients: [{}] } }),
-    "write podSelector, namespaceSelector or both, or an ipBlock alone",
+    "set either ipBlock alone, or one or both of podSelector and namespaceSelector",
   ),
   row(
     "a client who is a pod and an address",
     cluster({ access: { clients: [{ podSelector: {}, ipBlock: { cidr: "192.0.2.0/24" } }] } }),
-    "write podSelector, namespaceSelector or both, or an ipBlock alone",
+    "set either ipBlock alone, or one or both of podSelector and namespaceSelector",
   ),
   row(
     "ranges of a load balancer that there is not",
     cluster({ tls: { mode: "Required" }, service: { type: "NodePort", loadBalancerSourceRanges: ["192.0.2.0/24"] } }),
-    "loadBalancerClass and loadBalancerSourceRanges need type LoadBalancer",
+    "loadBalancerClass and loadBalancerSourceRanges require type LoadBalancer",
   ),
   row(
     "a node port of a Service without one",
     cluster({ service: { nodePort: 32_379 } }),
-    "nodePort and externalTrafficPolicy need type NodePort or LoadBalancer",
+    "nodePort and externalTrafficPolicy require type NodePort or LoadBalancer",
   ),
   row(
     "a Service open to the outside without a word on TLS",
     cluster({ service: { type: "LoadBalancer" } }),
-    "a Service that is open to the outside needs a word on TLS",
+    "a Service of type NodePort or LoadBalancer requires an explicit tls.mode",
   ),
   row(
     "a certificate for a host with a port",
     cluster({ tls: { mode: "Required", names: ["db:2379"] } }),
-    "without scheme and port",
+    "without a scheme or port",
   ),
-  row("two authorities", cluster({ tls: { issuerRef: { name: "a" }, authoritySecretRef: { name: "b" } } }), "not both"),
+  row(
+    "two authorities",
+    cluster({ tls: { issuerRef: { name: "a" }, authoritySecretRef: { name: "b" } } }),
+    "mutually exclusive",
+  ),
   row(
     "certificates beside an issuer",
     cluster({ tls: { issuerRef: { name: "a" }, secrets: { members: { name: "m" }, operator: { name: "o" } } } }),
-    "with secrets the operator signs nothing",
+    "secrets cannot be combined with issuerRef or authoritySecretRef",
   ),
   row("an election timeout of 4 heartbeats", cluster({ server: { heartbeatInterval: "250ms" } }), ELECTION),
   row("an election timeout above 50 s", cluster({ server: { electionTimeout: "51s" } }), ELECTION),
@@ -136,22 +144,22 @@ const CLUSTERS: readonly InvalidRow[] = [
   row(
     "a flag that the operator sets",
     flag("initial-cluster"),
-    "--initial-cluster is set by the operator alone: leave it out",
+    "--initial-cluster is managed by the operator: remove it",
   ),
-  row("a flag of TLS", flag("peer-cert-file"), "--peer-cert-file is set by the operator alone: leave it out"),
-  row("a flag of discovery", flag("discovery-token"), "--discovery-token is set by the operator alone: leave it out"),
+  row("a flag of TLS", flag("peer-cert-file"), "--peer-cert-file is managed by the operator: remove it"),
+  row("a flag of discovery", flag("discovery-token"), "--discovery-token is managed by the operator: remove it"),
   row(
     "a flag that makes writes unsafe",
     flag("unsafe-no-fsync"),
-    "--unsafe-no-fsync is set by the operator alone: leave it out",
+    "--unsafe-no-fsync is managed by the operator: remove it",
   ),
   row(
     "a flag that has a field",
     flag("election-timeout"),
-    "--election-timeout has a field of its own: write spec.server.electionTimeout instead",
+    "--election-timeout has its own field: set spec.server.electionTimeout instead",
   ),
-  row("a flag with its dashes", flag("--max-txn-ops"), "must be the name of a flag without leading dashes"),
-  row("a flag with its value", flag("max-txn-ops=256"), "must be the name of a flag without leading dashes"),
+  row("a flag with its dashes", flag("--max-txn-ops"), "must be a flag name without leading dashes"),
+  row("a flag with its value", flag("max-txn-ops=256"), "must be a flag name without leading dashes"),
   row(
     "a flag that is given twice",
     cluster({
@@ -180,7 +188,7 @@ const CLUSTERS: readonly InvalidRow[] = [
         },
       },
     }),
-    "write one or more values for In and NotIn",
+    "set one or more values for In and NotIn",
   ),
   row(
     "a request that is no quantity",
@@ -205,17 +213,17 @@ const CLUSTERS: readonly InvalidRow[] = [
   row(
     "a last backup without a store",
     cluster({ deletionPolicy: "SnapshotThenDelete" }),
-    "deletionPolicy SnapshotThenDelete needs a place for the snapshot: write spec.finalBackup.storeRef.name",
+    "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name",
   ),
   row(
     "a snapshot with a bad checksum",
     cluster({ bootstrap: { restore: { storeRef: { name: "s" }, key: "k", sha256: "abc" } } }),
-    "must be 64 lower-case hex digits, as sha256sum prints",
+    "must be 64 lower-case hex digits, as printed by sha256sum",
   ),
   row(
     "a cluster that begins with nothing in particular",
     cluster({ bootstrap: {} }),
-    "write restore to begin with a snapshot, or adopt",
+    "set restore to start from a snapshot, or adopt",
   ),
 ];
 
@@ -231,7 +239,7 @@ const BACKUPS: readonly InvalidRow[] = [
     backup({}, "b".repeat(57)),
     "the name of an EtcdBackup must have at most 56 characters",
   ),
-  row("a backup of nobody's volume", backup({ fromVolume: true }), "fromVolume needs to know whose volume it is"),
+  row("a backup of nobody's volume", backup({ fromVolume: true }), "fromVolume requires member"),
   row("a delta backup", backup({ type: "Delta" }), 'unknown field "spec.type"'),
 ];
 
@@ -268,7 +276,7 @@ const SCHEDULES: readonly InvalidRow[] = [
   row(
     "a retention without a bound",
     schedule({ retention: {} }),
-    "retention needs a bound: write keepLast, maxAge or both",
+    "retention requires a limit: set keepLast, maxAge or both",
   ),
   row(
     "a schedule whose name is too long for its backups",
@@ -278,16 +286,20 @@ const SCHEDULES: readonly InvalidRow[] = [
 ];
 
 const STORES: readonly InvalidRow[] = [
-  row("a store that is nowhere", store({}), "a store is one place: write either s3 or persistentVolumeClaim"),
+  row("a store that is nowhere", store({}), "set exactly one of s3 and persistentVolumeClaim"),
   row(
     "a store at two places",
     store({
       s3: { bucket: "backups", credentialsSecretRef: { name: "keys" } },
       persistentVolumeClaim: { claimName: "backups" },
     }),
-    "a store is one place: write either s3 or persistentVolumeClaim",
+    "set exactly one of s3 and persistentVolumeClaim",
   ),
-  row("a proxy whose URL holds a password", bucket({ proxy: { url: "http://a:b@proxy:3128" } }), "a login goes into"),
+  row(
+    "a proxy whose URL holds a password",
+    bucket({ proxy: { url: "http://a:b@proxy:3128" } }),
+    "put credentials in credentialsSecretRef",
+  ),
   row("a bucket in upper case", bucket({ bucket: "Backups" }), BUCKET),
   row("a bucket of two letters", bucket({ bucket: "ab" }), BUCKET),
   row("a bucket with its prefix", bucket({ bucket: "backups/etcd" }), BUCKET),
@@ -302,7 +314,7 @@ const STORES: readonly InvalidRow[] = [
   row(
     "keys for a token, and nobody who has one",
     bucket({ stsEndpoint: "https://sts.example.com" }),
-    "stsEndpoint gives keys to a ServiceAccount: write serviceAccountName, too",
+    "stsEndpoint requires serviceAccountName, because it issues credentials to a ServiceAccount",
   ),
   row(
     "a token over a plain connection",
@@ -315,7 +327,7 @@ const STORES: readonly InvalidRow[] = [
   row(
     "an authority for an endpoint without TLS",
     bucket({ endpoint: "http://s3.example.com", caCertificateRef: { name: "authority" } }),
-    "caCertificateRef is for an endpoint with a certificate: write endpoint as https://…, or leave it out",
+    "caCertificateRef requires TLS: set endpoint to an https URL, or remove caCertificateRef",
   ),
   row(
     "an encryption without a key",
@@ -325,7 +337,7 @@ const STORES: readonly InvalidRow[] = [
   row("a region with blanks", bucket({ region: "EU West" }), "region must be a name such as us-east-1"),
   row("a prefix that is absolute", bucket({ prefix: "/etcd" }), PREFIX),
   row("a prefix that climbs", bucket({ prefix: "a/../b" }), PREFIX),
-  row("a folder that climbs", volume({ path: "../other" }), "path must be a folder within the volume"),
+  row("a folder that climbs", volume({ path: "../other" }), "path must be a directory within the volume"),
   row(
     "a claim with an impossible name",
     volume({ claimName: "My Claim" }),
@@ -337,12 +349,12 @@ const RESTORES: readonly InvalidRow[] = [
   row(
     "a restore of nothing",
     restore({ source: {} }),
-    "a restore has one source: write source.backupRef, source.snapshot or source.latest",
+    "set exactly one of source.backupRef, source.snapshot and source.latest",
   ),
   row(
     "a restore of two things",
     restore({ source: { backupRef: { name: "b" }, snapshot: { storeRef: { name: "s" }, key: "k" } } }),
-    "a restore has one source: write source.backupRef, source.snapshot or source.latest",
+    "set exactly one of source.backupRef, source.snapshot and source.latest",
   ),
   row("a restore into a name that no cluster can have", restore({ clusterName: "X" }), RESTORE_NAME),
   row("a restore into a name that is too long", restore({ clusterName: "y".repeat(53) }), RESTORE_NAME),
@@ -360,28 +372,28 @@ const RESTORES: readonly InvalidRow[] = [
 ];
 
 const permission = (more: object): Manifest => user({ permissions: [{ access: "Read", ...more }] });
-const ONE_SET = "a permission is for one set of keys: write one of key, prefix, range and everything";
-const AUTH = "auth.enabled needs tls.mode Required, because the operator logs in by certificate";
-const ROOT = "root is the operator's own user, who may do everything: write another spec.name";
+const ONE_SET = "a permission must set exactly one of key, prefix, range and everything";
+const AUTH = "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate";
+const ROOT = "the user root is reserved for the operator: choose another spec.name";
 
 const USERS: readonly InvalidRow[] = [
   row("authentication without TLS", cluster({ auth: { enabled: true }, tls: { mode: "Disabled" } }), AUTH),
   row("authentication with plain clients", cluster({ auth: { enabled: true }, tls: { mode: "Optional" } }), AUTH),
   row("a user of the name root", user({}, "root"), ROOT),
-  row("a user named like a member's Secret", user({}, "db-kvorum-member-3"), "its Secret would have the name of one"),
+  row(
+    "a user named like a member's Secret",
+    user({}, "db-kvorum-member-3"),
+    "the user's Secret would have a name that is reserved",
+  ),
   row("the user root", user({ name: "root" }), ROOT),
-  row("a user who is a member", user({ name: "member of x" }), "by that name members know each other"),
-  row("a user with a comma in its name", user({ name: "a,b" }), "name must be letters, digits, spaces and"),
+  row("a user who is a member", user({ name: "member of x" }), "this name is reserved for the members' certificates"),
+  row("a user with a comma in its name", user({ name: "a,b" }), "name must consist of letters, digits, spaces and"),
   row("a permission for no keys", permission({}), ONE_SET),
   row("a permission for two sets of keys", permission({ key: "a", prefix: "a" }), ONE_SET),
-  row("a permission for everything but not", permission({ everything: false }), "everything is true, or left out"),
-  row(
-    "a range that ends before it begins",
-    permission({ range: { from: "b", to: "a" } }),
-    "from must be a key before to",
-  ),
+  row("a permission for everything but not", permission({ everything: false }), "everything must be true or omitted"),
+  row("a range that ends before it begins", permission({ range: { from: "b", to: "a" } }), "from must sort before to"),
   row("an access that there is not", permission({ access: "Admin", key: "a" }), 'Unsupported value: "Admin"'),
-  row("the role of another user", user({ roles: ["kvorum.io/etcduser/a"] }), "that is the role of another EtcdUser"),
+  row("the role of another user", user({ roles: ["kvorum.io/etcduser/a"] }), "this role belongs to an EtcdUser"),
 ];
 
 /** All that has to be refused at once. */

@@ -157,7 +157,7 @@ function explained(server: BareApiServer): void {
   }
   const { text } = server.kubectl(["explain", "etcd.spec.server.heartbeatInterval"]);
   verdicts.check(
-    text.includes("one round trip"),
+    text.includes("one round-trip time"),
     "kubectl explain etcd.spec.server.heartbeatInterval says what to write",
   );
 }
@@ -207,14 +207,14 @@ function latched(server: BareApiServer): void {
   verdicts.check(written.isDone, `the status is taken${written.isDone ? "" : `: ${written.text}`}`);
   const waited = server.kubectl(["wait", "--for=condition=Available", "etcd/scaled", "--timeout=5s"]);
   verdicts.check(waited.isDone, `kubectl wait --for=condition=Available: ${waited.text}`);
-  judge("another clusterID", "clusterID changes only when", patch({ clusterID: "1" }));
-  judge("no clusterID any more", "clusterID changes only when", patch({ clusterID: null }));
+  judge("another clusterID", "clusterID can change only when", patch({ clusterID: "1" }));
+  judge("no clusterID any more", "clusterID can change only when", patch({ clusterID: null }));
   const restoring = { restoreUID: "r1", storeRef: { name: "s" }, key: "k", startedAt: "2026-11-01T10:20:30Z" };
   const begun = patch({ clusterID: null, restoring });
   verdicts.check(begun.isDone, `a restore in place begins${begun.isDone ? "" : `: ${begun.text}`}`);
   const founded = patch({ clusterID: "2" });
   verdicts.check(founded.isDone, `it leads to another clusterID${founded.isDone ? "" : `: ${founded.text}`}`);
-  judge("no clusterID in the same restore", "clusterID changes only when", patch({ clusterID: null }));
+  judge("no clusterID in the same restore", "clusterID can change only when", patch({ clusterID: null }));
 }
 
 function columns(server: BareApiServer): void {

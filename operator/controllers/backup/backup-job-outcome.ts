@@ -109,7 +109,7 @@ function failedOutcome(
   if (!last && nowMs - sinceMs < LAST_WORDS_MS) return { kind: "Running" };
   const over = { kind: "Failed", endedMs: sinceMs, isOver: true } as const;
   if (reason === "DeadlineExceeded") {
-    const limit = `the Job ${name} did not end within ${String(spec?.activeDeadlineSeconds ?? 0)} seconds`;
+    const limit = `the Job ${name} did not finish within ${String(spec?.activeDeadlineSeconds ?? 0)} seconds`;
     return { ...over, reason, message: last ? `${limit}: ${last.message}` : limit };
   }
   if (!last) return { ...over, reason: "JobFailed", message: `the Job ${name} failed: ${message}` };
@@ -130,7 +130,7 @@ function running(
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const hasBegun = tries.some((each) => each.hasBegun);
   if (!hasBegun && nowMs - createdMs >= beginLimitMs) {
-    const waited = `no pod of the Job ${metadata.name} could begin within ${String(beginLimitMs / 60_000)} minutes`;
+    const waited = `no pod of the Job ${metadata.name} started within ${String(beginLimitMs / 60_000)} minutes`;
     const message = trouble ? `${waited}: ${trouble.message}` : waited;
     const reason = trouble?.reason ?? "JobNotStarted";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
@@ -142,7 +142,7 @@ function refusedPod(job: string, refusal: string): JobTrouble {
   const remedy = RESOURCE_REFUSAL.test(refusal)
     ? `. Set spec.jobs.resources in the EtcdBackupStore, then delete the Job ${job} so that the operator creates it again`
     : "";
-  return { reason: "FailedCreate", message: `the Job ${job} can make no pod: ${refusal}${remedy}` };
+  return { reason: "FailedCreate", message: `the Job ${job} cannot create a pod: ${refusal}${remedy}` };
 }
 
 /** One pod of a Job. */
@@ -204,18 +204,18 @@ function podTrouble(pod: StoredPod): JobTrouble | undefined {
     const reason = terminated.reason ?? "Error";
     const lines = terminated.message?.trimEnd().split("\n") ?? [];
     const words = lines.findLast((line) => line.startsWith("Error: ")) ?? lines.at(-1) ?? "";
-    const end = `the pod ${name} ended with ${reason} (exit code ${String(terminated.exitCode)})`;
+    const end = `the pod ${name} terminated with ${reason} (exit code ${String(terminated.exitCode)})`;
     const message = words === "" ? end : `${end}: ${words}`;
     return { reason: terminated.exitCode === EXIT_USAGE ? "InvalidArguments" : reason, message };
   }
   if (waiting?.reason !== undefined && !BEGINNING.has(waiting.reason)) {
-    return { reason: waiting.reason, message: `the pod ${name} cannot begin: ${waiting.message ?? waiting.reason}` };
+    return { reason: waiting.reason, message: `the pod ${name} cannot start: ${waiting.message ?? waiting.reason}` };
   }
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status === "False") {
     return {
       reason: scheduled.reason ?? "Unschedulable",
-      message: `the pod ${name} finds no node: ${scheduled.message ?? ""}`,
+      message: `the pod ${name} cannot be scheduled: ${scheduled.message ?? ""}`,
     };
   }
   return undefined;

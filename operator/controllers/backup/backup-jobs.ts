@@ -15,12 +15,12 @@ export async function createBackupJob(world: ControllerWorld, backup: EtcdBackup
   const { informers, platform } = world;
   const { namespace } = backup.metadata;
   const store = storeOf(world, backup);
-  if (!store) throw new Error(`there is no EtcdBackupStore ${backup.spec.storeRef.name} any more`);
+  if (!store) throw new Error(`EtcdBackupStore ${backup.spec.storeRef.name} no longer exists`);
   const cluster = informers.clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }));
   const about = cluster && { cluster: cluster.spec, lacksCertificate: !certificateSecret(world, cluster, "Backup") };
   const wanted = backupJob({ backup, store, task, ...about }, platform);
   if (!(await createJob(world, wanted, (job) => isJobOf(job, backup))))
-    throw new Error(`there is a Job ${wanted.metadata.name} already that is not of this backup: delete it`);
+    throw new Error(`a Job ${wanted.metadata.name} already exists and does not belong to this backup: delete it`);
 }
 
 /** Deletes a Job of a backup; its pods end first, so that nothing writes any more when it is gone. */

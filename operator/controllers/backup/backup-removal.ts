@@ -40,7 +40,7 @@ async function execute(
       } catch (error) {
         // A namespace that goes takes nothing new, and it does not go before the backup does.
         if (!isFault(error, "Forbidden") || !error.message.includes("being terminated")) throw error;
-        await release(world, backup, "its namespace is being deleted, so that no Job can be made");
+        await release(world, backup, "the namespace is being deleted, so no Job can be created");
       }
       return undefined;
     case "Release":
@@ -61,7 +61,7 @@ async function release(
 ): Promise<void> {
   if (leftBehind !== undefined) {
     const { uri, key } = backup.status ?? {};
-    const note = `${uri ?? key ?? "what it stored"} may be left in EtcdBackupStore ${backup.spec.storeRef.name}, delete it by hand: ${leftBehind}`;
+    const note = `${uri ?? key ?? "the snapshot"} may remain in EtcdBackupStore ${backup.spec.storeRef.name} and must be deleted manually: ${leftBehind}`;
     const { type } = EVENT_REASONS.DeletionBlocked;
     events.emit({ regarding: backup, type, reason: "DeletionBlocked", action: "DeleteBackup", note });
     logger.warn(note, { backup: `${backup.metadata.namespace}/${backup.metadata.name}` });

@@ -1,7 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { backupKind } from "../../kube/kvorum-kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { missingRecord } from "../../plan/backup/backup-record.ts";
@@ -24,7 +23,7 @@ import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { isRefusal } from "../refusal-of.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 
 /** What a backup waits for usually changes with an event; this is for what does not. */
 const LOOK_AGAIN_MS = 30_000;
@@ -135,7 +134,7 @@ export class EtcdBackupController {
     } catch (error) {
       // A quota, or an admission policy: a person has to know.
       if (!isRefusal(error)) throw error;
-      const refused = { reason: "JobRefused", message: `its Job cannot be made: ${error.message}` };
+      const refused = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
       await this.#write(backup, pendingStatus(backup, refused, this.#world.clock.unixMs()));
       return { requeueAfterMs: LOOK_AGAIN_MS };
     }
@@ -143,19 +142,14 @@ export class EtcdBackupController {
     return undefined;
   }
 
-  async #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
-    const { client, informers } = this.#world;
-    return reportConditions(
-      this.#world,
-      backup,
-      await patchStatus(client, backupKind, backup, status, informers.backups),
-    );
+  #write(backup: EtcdBackup, status: EtcdBackupStatus): Promise<EtcdBackup> {
+    return writeStatus(this.#world, backupKind, backup, status, this.#world.informers.backups);
   }
 
   /** Whoever follows a recovery looks at the cluster, not at its backups. */
   #tellCluster({ metadata: { name, namespace }, spec }: EtcdBackup, why: string): void {
     const regarding = this.#world.informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }));
-    const note = `the volume of ${spec.member ?? ""} gets no backup (EtcdBackup ${name}): ${why}`;
+    const note = `the volume of ${spec.member ?? ""} could not be backed up (EtcdBackup ${name}): ${why}`;
     if (regarding) this.#emit(regarding, "VolumeNotBackedUp", note);
   }
 

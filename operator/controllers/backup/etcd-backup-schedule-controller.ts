@@ -2,7 +2,6 @@ import { failpoint } from "../../config/failpoint.ts";
 import { deleteObject } from "../../kube/delete-object.ts";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, backupScheduleKind } from "../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import {
   retentionOf,
@@ -16,7 +15,7 @@ import { scheduledBackup } from "../../resources/requested-backup.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 import { observeSchedule } from "./schedule-observation.ts";
 
 /**
@@ -32,7 +31,7 @@ export class EtcdBackupScheduleController {
 
   /** Does for the schedule with that key (`namespace/name`) what is due. */
   async reconcile(key: string): Promise<WorkResult | undefined> {
-    const { client, informers } = this.#world;
+    const { informers } = this.#world;
     const schedule = informers.schedules.get(key);
     if (!schedule || schedule.metadata.deletionTimestamp !== undefined) return undefined;
     const observed = observeSchedule(this.#world, schedule);
@@ -40,8 +39,7 @@ export class EtcdBackupScheduleController {
     if (decision.beginMs !== undefined) await this.#begin(schedule, decision.beginMs);
     // Once more: the backup that has just been made is active.
     const status = scheduleStatus({ ...observeSchedule(this.#world, schedule), times: observed.times }, decision);
-    const written = await patchStatus(client, backupScheduleKind, schedule, status, informers.schedules);
-    reportConditions(this.#world, schedule, written);
+    const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     await this.#retain(written, observed);
     return { requeueAfterMs: untilNextLookMs(observed) };
@@ -71,7 +69,7 @@ export class EtcdBackupScheduleController {
       if (!backup) continue;
       await failpoint("before-delete-backup");
       await deleteObject(client, backupKind, backup, "unchanged");
-      this.#emit(schedule, "BackupDeleted", `${name} is deleted: it is beyond spec.retention`);
+      this.#emit(schedule, "BackupDeleted", `deleted ${name} because it exceeds spec.retention`);
     }
   }
 

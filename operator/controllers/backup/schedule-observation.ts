@@ -72,9 +72,12 @@ function obstacleOf(
   const { clusterRef, storeRef } = spec;
   const cluster = informers.clusters.get(keyText({ namespace, name: clusterRef.name }));
   if (!cluster || cluster.metadata.deletionTimestamp !== undefined) {
-    const message = `there is no EtcdCluster ${clusterRef.name} in namespace ${namespace}`;
+    const message = `EtcdCluster ${clusterRef.name} does not exist in namespace ${namespace}`;
     return { reason: "ClusterNotFound", message };
   }
   if (informers.stores.get(keyText({ namespace, name: storeRef.name }))) return undefined;
-  return { reason: "StoreNotFound", message: `there is no EtcdBackupStore ${storeRef.name} in namespace ${namespace}` };
+  return {
+    reason: "StoreNotFound",
+    message: `EtcdBackupStore ${storeRef.name} does not exist in namespace ${namespace}`,
+  };
 }

@@ -17,16 +17,16 @@ export interface ScheduleSpec {
 export function scheduleTimes(spec: ScheduleSpec, fromMs: number, nowMs: number): ScheduleTimes {
   const { schedule, timeZone } = spec;
   if (!isTimeZone(timeZone))
-    return invalid(`there is no time zone "${timeZone}": write an IANA name such as Europe/Berlin in spec.timeZone`);
+    return invalid(`unknown time zone "${timeZone}": set spec.timeZone to an IANA name such as Europe/Berlin`);
   try {
     // Sloppy: 5/10 means 5-59/10, as it does for CronJobs.
     const cron = new Cron(schedule, { timezone: timeZone, mode: "5-part", sloppyRanges: true, paused: true });
     const next = cron.nextRun(new Date(nowMs));
-    if (!next) return invalid(`spec.schedule "${schedule}" never comes: there is no such day`);
+    if (!next) return invalid(`spec.schedule "${schedule}" never matches: no such date exists`);
     return { kind: "Times", dueMs: dueTimes(cron, fromMs, nowMs), nextMs: next.getTime() };
   } catch (error) {
     const reason = (error instanceof Error ? error.message : String(error)).replace(/^\w+: /, "");
-    return invalid(`spec.schedule "${schedule}" cannot be read: ${reason}`);
+    return invalid(`spec.schedule "${schedule}" is invalid: ${reason}`);
   }
 }
 

@@ -53,7 +53,7 @@ export function adoptionNotice(world: Caches, cluster: EtcdCluster, objects: Cla
   const record = readRecord(left);
   const secret = `Secret ${certificateSecretName(metadata.name, "Connection")}`;
   if (record.tlsMode === undefined) {
-    const guess = "the claims do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
+    const guess = "the PVCs do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
     const isGuessed = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
     return `${isGuessed ? `${guess}. ` : ""}The CA may have changed: clients with TLS need the current ${secret}`;
   }

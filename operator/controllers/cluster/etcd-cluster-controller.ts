@@ -1,7 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { keyOf, parseKey } from "../../kube/object-key.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { backupReadiness, type BackupReadiness } from "../../plan/backup/backup-readiness.ts";
 import { clusterEvents, type ClusterEvent } from "../../plan/cluster/status/cluster-events.ts";
@@ -23,7 +22,7 @@ import { observeCluster, type Observed } from "./observe/observe-cluster.ts";
 import { RecentAnswers } from "../recent-answers.ts";
 import { RefusalMemory } from "./refusal-memory.ts";
 import { refusalOf, type RefusalWords } from "../refusal-of.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 import { SilenceMemory } from "./silence-memory.ts";
 import { StepError } from "./steps/step-error.ts";
 import { StepMemory } from "./step-memory.ts";
@@ -87,12 +86,12 @@ export class EtcdClusterController {
    * executed. A conflict means that the decision is stale, and the error ends this reconcile.
    */
   async #writeDown(cluster: EtcdCluster, { observation }: Observed, decision: Decision): Promise<EtcdCluster> {
-    const { client, informers, clusterMetrics } = this.#world;
+    const { informers, clusterMetrics } = this.#world;
     const status = clusterStatus(observation, decision, cluster, {
       refreshesNumbers: this.#isNumbersTime(cluster),
       backups: this.#backups(cluster),
     });
-    const written = await patchStatus(client, clusterKind, cluster, status, informers.clusters).catch(
+    const written = await writeStatus(this.#world, clusterKind, cluster, status, informers.clusters).catch(
       (error: unknown) => {
         // No step runs without the status write. If that write is refused, only an event can report it.
         const refusal = refusalOf(error, decision.step);
@@ -101,7 +100,6 @@ export class EtcdClusterController {
       },
     );
     for (const event of clusterEvents(observation, decision, cluster, status)) this.#emit(cluster, event);
-    reportConditions(this.#world, cluster, written);
     const { namespace, name } = cluster.metadata;
     clusterMetrics.set(namespace, name, clusterSample(written, observation.nowMs));
     return written;
@@ -130,7 +128,7 @@ export class EtcdClusterController {
     const { step } = decision;
     if (step.kind === "None") return { requeueAfterMs: LOOK_AGAIN_MS };
     if (step.kind === "Wait") return { requeueAfterMs: Math.min(step.retryMs, LOOK_AGAIN_MS) };
-    if (!this.#world.isLeader()) throw new StepError("this operator does not lead any more");
+    if (!this.#world.isLeader()) throw new StepError("this operator has lost the leader lease");
     const { uid } = cluster.metadata;
     const about = step.kind === "ApplyObject" ? whatIsDone(step, observed.observation) : decision.message;
     if (this.#steps.begins(uid, step)) this.#log(cluster, decision, about);
@@ -185,5 +183,5 @@ function isReleased({ metadata: { deletionTimestamp, finalizers = [] } }: EtcdCl
 
 function whatIsDone({ object, name }: ApplyObject, { objects }: Observation): string {
   const goes = objects.some((each) => each.kind === object && each.name === name && each.state === "Unwanted");
-  return `${object} ${name} is ${goes ? "deleted" : "applied"}`;
+  return `${goes ? "deleting" : "applying"} ${object} ${name}`;
 }

@@ -1,7 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { isFault } from "../../kube/kube-error.ts";
 import { clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import type { RestoreSnapshot } from "../../plan/restore/restore-source.ts";
 import {
@@ -19,7 +18,7 @@ import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { isRefusal } from "../refusal-of.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteFindJob } from "./source-job.ts";
 
@@ -51,7 +50,7 @@ export class EtcdRestoreController {
         return undefined;
       case "Start": {
         const written = await this.#write(restore, startedStatus(restore, nowMs));
-        this.#emit(written, "RestoreStarted", `EtcdCluster ${restore.spec.clusterName} is restored`);
+        this.#emit(written, "RestoreStarted", `restoring EtcdCluster ${restore.spec.clusterName}`);
         return undefined;
       }
       case "Wait":
@@ -99,7 +98,7 @@ export class EtcdRestoreController {
       await createJob();
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      const message = `the Job that looks for the backup is refused: ${error.message}`;
+      const message = `cannot create the Job that reads the backup store: ${error.message}`;
       return this.#execute(restore, { kind: "Wait", phase: "Validating", reason: "JobRefused", message });
     }
     await failpoint(done);
@@ -125,20 +124,15 @@ export class EtcdRestoreController {
 
   /** What the spec says is wrong stays wrong; a quota or a policy may change. */
   async #refused(restore: EtcdRestore, { message }: Error, isFinal: boolean): Promise<WorkResult | undefined> {
-    const refusal = { reason: "ClusterRefused", message: `the EtcdCluster is refused: ${message}` };
+    const refusal = { reason: "ClusterRefused", message: `cannot create the EtcdCluster: ${message}` };
     return this.#execute(
       restore,
       isFinal ? { kind: "Fail", ...refusal } : { kind: "Wait", phase: "Validating", ...refusal },
     );
   }
 
-  async #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
-    const { client, informers } = this.#world;
-    return reportConditions(
-      this.#world,
-      restore,
-      await patchStatus(client, restoreKind, restore, status, informers.restores),
-    );
+  #write(restore: EtcdRestore, status: EtcdRestoreStatus): Promise<EtcdRestore> {
+    return writeStatus(this.#world, restoreKind, restore, status, this.#world.informers.restores);
   }
 
   #emit(regarding: EtcdRestore, reason: EventReason, note: string): void {

@@ -45,7 +45,7 @@ async function createSourceJob(
   const { namespace } = restore.metadata;
   const { clusterName, inPlace, template } = restore.spec;
   const store = informers.stores.get(keyText({ namespace, name: storeName }));
-  if (!store) throw new Error(`there is no EtcdBackupStore ${storeName} any more`);
+  if (!store) throw new Error(`EtcdBackupStore ${storeName} no longer exists`);
   const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
   await createJob(world, sourceJob(restore, { task, store, cluster: live?.spec ?? template }, platform), () => true);
 }

@@ -37,11 +37,11 @@ export async function takenAuthority(
   const secret = `Secret ${givenName(cluster)}`;
   if (!given) {
     const label = `${LABELS.authorityOf}=${cluster.metadata.name}`;
-    throw new UnfitSecretError(`${secret} is not there, or has not the label ${label}`);
+    throw new UnfitSecretError(`${secret} does not exist or lacks the label ${label}`);
   }
   const nowMs = world.clock.unixMs();
   const flaw = givenFlaw(given, wanted, nowMs);
-  if (flaw !== undefined) throw new UnfitSecretError(`${secret} cannot be the cluster's authority: ${flaw}`);
+  if (flaw !== undefined) throw new UnfitSecretError(`${secret} cannot be used as the cluster's CA: ${flaw}`);
   return copyOf(given, nowMs);
 }
 

@@ -34,11 +34,11 @@ export function takenCertificate(
   const brought = broughtSecret(world, cluster, wanted);
   const secret = `Secret ${wanted.broughtIn ?? ""}`;
   const label = `${LABELS.certificateOf}=${cluster.metadata.name}`;
-  if (!brought) throw new UnfitSecretError(`${secret} is not there, or has not the label ${label}`);
+  if (!brought) throw new UnfitSecretError(`${secret} does not exist or lacks the label ${label}`);
   const flaw = flawOf(world, cluster, wanted, brought);
   if (flaw !== undefined) throw new UnfitSecretError(`${secret} cannot be used: ${flaw}`);
   if (leafData(world, cluster).some((inUse) => cutsOff(brought, inUse, world.clock.unixMs()))) {
-    const order = "put the new authority into every ca.crt first, and take the former one out last";
+    const order = "add the new CA to every ca.crt first, and remove the old CA last";
     throw new UnfitSecretError(`${secret} and the certificates in use do not trust each other: ${order}`);
   }
   return broughtData(brought, wanted);

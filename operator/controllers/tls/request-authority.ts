@@ -25,7 +25,7 @@ export async function requestAuthority(
   if (!secret || !isAnswerTo(request, secret.metadata.annotations)) {
     const { kind, name: issuer } = request.spec.issuerRef;
     throw new UnfitSecretError(
-      `${kind} ${issuer} has not signed the cluster's authority yet: see kubectl describe certificate ${name}`,
+      `${kind} ${issuer} has not signed the cluster's CA yet: see kubectl describe certificate ${name}`,
     );
   }
   // cert-manager leaves its Secrets behind, and this key should go with the cluster.
@@ -49,7 +49,7 @@ async function applyRequest(world: ControllerWorld, cluster: EtcdCluster, reques
     await world.client.apply(certificateKind, request, { force: live !== undefined, ...BRIEFLY });
   } catch (error) {
     if (!isFault(error, "NotFound", "Forbidden")) throw error;
-    const needs = "spec.tls.issuerRef needs cert-manager, and certManager.enabled in the operator's chart";
+    const needs = "spec.tls.issuerRef requires cert-manager and the chart value certManager.enabled";
     throw new UnfitSecretError(`${needs}: ${error.message}`, { cause: error });
   }
 }

@@ -94,6 +94,6 @@ async function issuedData(
   const data = await issueSecret(wanted, { authority, former, others, inherited, nowMs });
   const flaw = judgeCertificate(data, wanted, { authority, nowMs })?.flaw;
   // Written again and again it would be of no more use.
-  if (flaw !== undefined) throw new StepError(`no good certificate can be made for Secret ${wanted.secret}: ${flaw}`);
+  if (flaw !== undefined) throw new StepError(`cannot issue a valid certificate for Secret ${wanted.secret}: ${flaw}`);
   return data;
 }

@@ -1,7 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import type { EtcdFailure, EtcdFailureKind } from "../../etcd/etcd-failure.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { userStatus } from "../../plan/user/user-status.ts";
@@ -17,7 +16,7 @@ import type { UserReason } from "../../types/user-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { RecentAnswers } from "../recent-answers.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 import { changeUser, lookAtAccount, setPassword } from "./user-account.ts";
 import { observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
@@ -108,7 +107,7 @@ export class EtcdUserController {
 
   async #latch(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
     const part = { user: userName(user), clusterUID: cluster.metadata.uid };
-    const message = `user ${part.user} is being made`;
+    const message = `creating user ${part.user}`;
     const status = userStatus(user, { reason: "MakingUser", message }, this.#world.clock.unixMs());
     await this.#write(user, { ...status, ...part });
     await failpoint("after-latch-user");
@@ -123,7 +122,12 @@ export class EtcdUserController {
     await failpoint("after-change-user");
     if (!changed.ok) return this.#fail(user, changed.failure);
     const what = wordsOf(changes);
-    if (isRepair) this.#emit(user, "UserRepaired", `user ${userName(user)} had been changed by somebody else: ${what}`);
+    if (isRepair)
+      this.#emit(
+        user,
+        "UserRepaired",
+        `reverted a change made to user ${userName(user)} outside the operator: ${what}`,
+      );
     return { requeueAfterMs: AFTER_CHANGE_MS };
   }
 
@@ -153,9 +157,8 @@ export class EtcdUserController {
     if (REFUSALS.has(reason)) this.#emit(written, "UserRefused", message);
   }
 
-  async #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
-    const { client, informers } = this.#world;
-    return reportConditions(this.#world, user, await patchStatus(client, userKind, user, status, informers.users));
+  #write(user: EtcdUser, status: EtcdUserStatus): Promise<EtcdUser> {
+    return writeStatus(this.#world, userKind, user, status, this.#world.informers.users);
   }
 
   #wasSeen(user: EtcdUser, cluster: EtcdCluster): boolean {
@@ -176,10 +179,10 @@ export class EtcdUserController {
 }
 
 function readyText(user: EtcdUser, { metadata, spec }: EtcdCluster): string {
-  const text = `user ${userName(user)} is as the spec says`;
+  const text = `user ${userName(user)} matches the spec`;
   return spec.auth?.enabled
     ? text
-    : `${text}; spec.auth of EtcdCluster ${metadata.name} does not turn authentication on`;
+    : `${text}; spec.auth of EtcdCluster ${metadata.name} does not enable authentication`;
 }
 
 /** Failures that pass by themselves. */
@@ -188,17 +191,17 @@ const UNAVAILABLE: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuo
 /** What somebody else has done, by what undoes it. */
 function wordsOf(changes: readonly AccountChange[]): string {
   // All of it is made anew then.
-  if (changes.some(({ kind }) => kind === "DeleteRole")) return "its role was taken from it";
+  if (changes.some(({ kind }) => kind === "DeleteRole")) return "its role had been revoked";
   return [...new Set(changes.map(({ kind }) => WORDS[kind]))].join(", ");
 }
 
 const WORDS = {
-  AddRole: "its role was gone",
+  AddRole: "its role had been deleted",
   Grant: "a permission was missing",
-  Revoke: "it had another permission",
-  AddUser: "it was gone",
+  Revoke: "it had an extra permission",
+  AddUser: "the user had been deleted",
   GiveRole: "a role was missing",
-  TakeRole: "it had another role",
+  TakeRole: "it had an extra role",
   DeleteUser: "",
   DeleteRole: "",
 } as const;

@@ -29,7 +29,7 @@ export function changeUser(
   cluster: EtcdCluster,
   changes: readonly AccountChange[],
 ): Promise<EtcdResult<void>> {
-  if (!world.isLeader()) throw new StepError("this operator does not lead any more");
+  if (!world.isLeader()) throw new StepError("this operator has lost the leader lease");
   return withCluster(world, cluster, (client) => changeAccount(client, namesOf(user), changes));
 }
 
@@ -40,9 +40,9 @@ export function setPassword(
   cluster: EtcdCluster,
   password: string,
 ): Promise<EtcdResult<void>> {
-  if (!world.isLeader()) throw new StepError("this operator does not lead any more");
+  if (!world.isLeader()) throw new StepError("this operator has lost the leader lease");
   // etcd would take it, and let everybody in.
-  if (password === "") throw new StepError(`Secret ${user.metadata.name} has just lost its password`);
+  if (password === "") throw new StepError(`Secret ${user.metadata.name} has no password`);
   return withCluster(world, cluster, (client) => ensurePassword(client, userName(user), password));
 }
 
@@ -61,6 +61,6 @@ async function withCluster<T>(
     .map(({ ordinal, pod }) => ({ pod, isReady: observedPod(ordinal, pod, cluster, statefulSet).ready }))
     .toSorted((a, b) => Number(b.isReady) - Number(a.isReady))
     .flatMap(({ pod }) => clientEndpoint(pod) ?? []);
-  if (endpoints.length === 0) return failed("Unreachable", "the cluster has no pod that could be asked");
+  if (endpoints.length === 0) return failed("Unreachable", "the cluster has no pod with an IP address");
   return ask(clusterClients(world, cluster).of(...endpoints));
 }

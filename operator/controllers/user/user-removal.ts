@@ -1,7 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { secretKind } from "../../kube/kinds.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../kube/patch-status.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { userDeletionStep, type UserDeletionStep } from "../../plan/user/user-deletion.ts";
@@ -10,7 +9,7 @@ import type { EtcdUser } from "../../types/etcd-user.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { isOwnerless } from "../own-object.ts";
-import { reportConditions } from "../report-conditions.ts";
+import { writeStatus } from "../write-status.ts";
 import { changeUser, lookAtAccount } from "./user-account.ts";
 import { clusterOf } from "./user-observation.ts";
 
@@ -35,7 +34,7 @@ export async function removeUser(world: ControllerWorld, user: EtcdUser): Promis
   }
   if (step.kind === "Wait") {
     const status = userStatus(user, { reason: "Deleting", message: step.message }, clock.unixMs());
-    reportConditions(world, user, await patchStatus(client, userKind, user, status, informers.users));
+    await writeStatus(world, userKind, user, status, informers.users);
     return { requeueAfterMs: LOOK_AGAIN_MS };
   }
   await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isWanted: false }, informers.users);

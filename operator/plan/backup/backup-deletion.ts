@@ -57,7 +57,7 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   const limitMs = limitOf(observation);
   const isLate = nowMs - Date.parse(deletionTimestamp) >= limitMs;
   if (!isLate || step.kind === "Release") return step;
-  const why = step.kind === "Wait" ? step.message : "it took too long";
+  const why = step.kind === "Wait" ? step.message : "the deletion timed out";
   return { kind: "Release", leftBehind: why };
 }
 
@@ -71,20 +71,20 @@ function towardsDeletion(
   key: string,
 ): DeletionStep {
   if (upload.kind === "Terminating" || (upload.kind === "Missing" && uploads))
-    return { kind: "Wait", message: "the upload is being stopped", retryMs: LOOK_MS };
+    return { kind: "Wait", message: "stopping the upload", retryMs: LOOK_MS };
   if (upload.kind !== "Missing") return { kind: "DeleteJob", purpose: "upload" };
   switch (deletion.kind) {
     case "Succeeded":
       return { kind: "Release" };
     case "Missing": {
       if (hasStore) return { kind: "CreateJob", key };
-      const message = `there is no EtcdBackupStore ${backup.spec.storeRef.name} any more to delete it from`;
+      const message = `cannot delete the snapshot: EtcdBackupStore ${backup.spec.storeRef.name} no longer exists`;
       return { kind: "Wait", message, retryMs: LOOK_MS };
     }
     case "Terminating":
-      return { kind: "Wait", message: "a Job that could not delete it is being cleared away", retryMs: LOOK_MS };
+      return { kind: "Wait", message: "removing the Job that failed to delete the snapshot", retryMs: LOOK_MS };
     case "Running": {
-      const message = deletion.trouble?.message ?? "a Job deletes it";
+      const message = deletion.trouble?.message ?? "a Job is deleting the snapshot";
       return { kind: "Wait", message, retryMs: LOOK_MS };
     }
     case "Failed":

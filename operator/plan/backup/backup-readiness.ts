@@ -38,7 +38,7 @@ export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: 
     return { condition: notReady(failure.reason, failure.message), lastBackup: last };
   }
   if (!last) return { condition: notReady("NoBackupYet", nothingYet(schedules)), lastBackup: undefined };
-  const message = `${last.name} holds revision ${String(last.revision)} and was complete at ${last.time}`;
+  const message = `${last.name} holds revision ${String(last.revision)} and completed at ${last.time}`;
   return { condition: { type: "BackupReady", status: "True", reason: "BackupSucceeded", message }, lastBackup: last };
 }
 
@@ -47,7 +47,7 @@ function notReady(reason: ClusterReason, message: string): BackupReadiness["cond
 }
 
 function nothingYet(schedules: readonly EtcdBackupSchedule[]): string {
-  const none = "no backup was taken yet";
+  const none = "no backup has been taken yet";
   const ill = schedules.find(({ status }) => findCondition(status?.conditions, "Ready")?.status === "False");
   if (ill) {
     const { message = "" } = findCondition(ill.status?.conditions, "Ready") ?? {};
@@ -59,7 +59,7 @@ function nothingYet(schedules: readonly EtcdBackupSchedule[]): string {
     )
     .toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
   if (next) return `${none}; EtcdBackupSchedule ${next.name} takes the first one at ${next.time}`;
-  return `${none}: write an EtcdBackupSchedule or an EtcdBackup`;
+  return `${none}: create an EtcdBackupSchedule or an EtcdBackup`;
 }
 
 /** The backup of a volume is none: its member may have stopped long before. */
@@ -87,7 +87,7 @@ function failureOf({ metadata: { name }, status }: EtcdBackup): readonly Failure
   if (status?.phase === "Failed" && failed.status === "True")
     return [{ atMs: Date.parse(lastTransitionTime), reason: reasonOf(reason), message: `${name} failed: ${message}` }];
   if (status?.phase !== "Running" || reasonOf(reason) === "BackupFailed") return [];
-  return [{ atMs: Infinity, reason: reasonOf(reason), message: `${name} is tried again: ${message}` }];
+  return [{ atMs: Infinity, reason: reasonOf(reason), message: `${name} is being retried: ${message}` }];
 }
 
 function reasonOf(reason: string): ClusterReason {

@@ -31,7 +31,7 @@ export function recordedStatus(backup: EtcdBackup): EtcdBackupStatus | undefined
   const { of, status } = parsed(annotations?.[ANNOTATIONS.snapshot]);
   if (of !== identityOf(backup) || !status || outcomeOf({ ...backup, status }) === undefined) return undefined;
   const conditions: readonly Condition[] = Array.isArray(status.conditions) ? status.conditions : [];
-  const unchecked = "the original EtcdBackup verified the snapshot; this copy has not checked that it is still there";
+  const unchecked = "the original EtcdBackup verified the snapshot; this copy has not checked that it still exists";
   const isStored = status.phase !== "Failed";
   return {
     ...status,

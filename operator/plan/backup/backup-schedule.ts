@@ -55,7 +55,8 @@ export function scheduleDecision(observation: ScheduleObservation): ScheduleDeci
   if (latest === undefined) return { beginMs: undefined, skips: [] };
   const isPast = begunMs.some((time) => time > latest);
   const missed = isPast ? open : open.slice(0, -1);
-  const skips = missed.length === 0 ? [] : [skip(missed, "nobody began it in time, and a later one takes its place")];
+  const skips =
+    missed.length === 0 ? [] : [skip(missed, "the scheduled time was missed, and a later backup replaces it")];
   if (isPast) return { beginMs: undefined, skips };
   const hindrance = hindranceOf(observation, latest);
   if (hindrance === undefined) return { beginMs: latest, skips };
@@ -66,7 +67,7 @@ function hindranceOf(
   { nowMs, active, startingDeadlineMs = Infinity, obstacle }: ScheduleObservation,
   timeMs: number,
 ): string | undefined {
-  if (active.length > 0) return `${active.join(", ")} has not ended yet, and concurrencyPolicy is Forbid`;
+  if (active.length > 0) return `${active.join(", ")} is still running, and concurrencyPolicy is Forbid`;
   if (nowMs - timeMs > startingDeadlineMs) {
     const limit = `${String(startingDeadlineMs / 1000)} seconds`;
     return `it is ${String(Math.floor((nowMs - timeMs) / 1000))} seconds late, and startingDeadlineSeconds allows ${limit}`;
@@ -79,7 +80,7 @@ function skip(times: readonly number[], why: string): ScheduleDecision["skips"][
   const last = times.at(-1) ?? first;
   const which =
     times.length === 1
-      ? `the backup due at ${timestamp(first)} is skipped`
-      : `${String(times.length)} backups due from ${timestamp(first)} to ${timestamp(last)} are skipped`;
+      ? `skipped the backup due at ${timestamp(first)}`
+      : `skipped ${String(times.length)} backups due from ${timestamp(first)} to ${timestamp(last)}`;
   return { count: times.length, note: `${which}: ${why}` };
 }

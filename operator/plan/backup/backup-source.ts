@@ -25,25 +25,28 @@ export type BackupSource =
  * member that the backup names (`wish`) need not be healthy, because it may be the only one left.
  */
 export function backupSource(name: string, cluster: EtcdCluster | undefined, wish?: string): BackupSource {
-  if (!cluster) return unavailable("ClusterNotFound", `there is no EtcdCluster ${name} in this namespace`);
+  if (!cluster) return unavailable("ClusterNotFound", `EtcdCluster ${name} does not exist in this namespace`);
   const { status } = cluster;
   if (cluster.spec.replicas === 0 && isTrue(status?.conditions, "Hibernated"))
-    return unavailable("Hibernated", `EtcdCluster ${name} is scaled to 0`);
-  if (status?.clusterID === undefined) return unavailable("NotFounded", `EtcdCluster ${name} has no first member yet`);
+    return unavailable("Hibernated", `EtcdCluster ${name} is hibernated`);
+  if (status?.clusterID === undefined) return unavailable("NotFounded", `EtcdCluster ${name} is not bootstrapped yet`);
   if (wish !== undefined) return survivor(cluster, status, wish);
   const quorum = findCondition(status.conditions, "QuorumHealthy");
   if (quorum?.status !== "True")
     return unavailable(
       "QuorumLost",
-      `EtcdCluster ${name} has no quorum: ${quorum?.message ?? "it was not looked at yet"}. To take what one member has, name it in spec.member`,
+      `EtcdCluster ${name} has no quorum: ${quorum?.message ?? "it has not been reconciled yet"}. To back up a single member without a quorum, create an EtcdBackup with spec.member`,
     );
   if (findCondition(status.conditions, "Degraded")?.reason === "LoginRequired")
-    return unavailable("LoginRequired", `EtcdCluster ${name} has authentication on, and a backup has no login`);
+    return unavailable(
+      "LoginRequired",
+      `EtcdCluster ${name} has authentication enabled, and the backup Job cannot log in`,
+    );
   const members = (status.members ?? [])
     .filter(({ healthy, phase, role }) => healthy && phase === "Running" && (role === "Follower" || role === "Leader"))
     .toSorted((a, b) => rank(a) - rank(b) || (b.raftIndex ?? 0) - (a.raftIndex ?? 0));
   const [first] = members;
-  if (!first) return unavailable("NoHealthyMember", `EtcdCluster ${name} has no healthy member at the moment`);
+  if (!first) return unavailable("NoHealthyMember", `EtcdCluster ${name} has no healthy member`);
   return {
     kind: "Ready",
     clusterUid: cluster.metadata.uid,
@@ -63,11 +66,11 @@ function survivor({ metadata }: EtcdCluster, status: EtcdClusterStatus, wish: st
   const member = members.find(({ name }) => name === wish);
   if (clusterID === undefined || ordinal === undefined || !member) {
     const names = members.map(({ name }) => name).join(", ");
-    return unavailable("NoSuchMember", `EtcdCluster ${metadata.name} has no pod ${wish}: it has ${names}`);
+    return unavailable("NoSuchMember", `EtcdCluster ${metadata.name} has no pod ${wish}: its pods are ${names}`);
   }
   if (member.phase !== "Running") {
-    const why = member.message ?? `it is ${member.phase}`;
-    return unavailable("NoHealthyMember", `${wish} cannot give a snapshot yet: ${why}`);
+    const why = member.message ?? `its phase is ${member.phase}`;
+    return unavailable("NoHealthyMember", `${wish} cannot provide a snapshot yet: ${why}`);
   }
   const endpoints = [memberClientUrl(metadata, ordinal, hasTls(status))];
   return { kind: "Ready", clusterUid: metadata.uid, clusterId: clusterID, member: wish, endpoints, isAlone: true };

@@ -28,7 +28,7 @@ export function latchedStatus(
   latch: Required<Pick<EtcdBackupStatus, "key" | "clusterUID" | "clusterID" | "member">>,
   nowMs: number,
 ): EtcdBackupStatus {
-  const message = `a Job is made that takes it from ${latch.member}`;
+  const message = `creating a Job to take a snapshot from ${latch.member}`;
   return withConditions(
     backup,
     { ...latch, phase: "Pending", message },
@@ -45,8 +45,8 @@ export function runningStatus(
   nowMs: number,
 ): EtcdBackupStatus {
   const startedAt = backup.status?.startedAt ?? timestamp(nowMs);
-  const works = `the Job ${job} takes it, since ${startedAt}`;
-  const message = clipped(trouble ? `${works}; a try failed and comes again: ${trouble.message}` : works);
+  const works = `the Job ${job} has been running since ${startedAt}`;
+  const message = clipped(trouble ? `${works}; retrying after a failed attempt: ${trouble.message}` : works);
   const updates = unfinished(backup, "Running", message).map((update) =>
     update.type === "Failed" && trouble && update.reason !== JOB_LOST
       ? { ...update, reason: trouble.reason, message: clipped(trouble.message) }
@@ -80,11 +80,11 @@ export function failedStatus(
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
   const { revision, sizeBytes, uri, logTrouble } = result;
   const lack = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
-  const stored = `revision ${String(revision)}, ${String(sizeBytes)} bytes, is stored as ${uri}`;
+  const stored = `revision ${String(revision)} (${String(sizeBytes)} bytes) is stored as ${uri}`;
   const updates: readonly Update[] = [
     { type: "Complete", status: "True", reason: "BackupCompleted", message: stored },
     { type: "Failed", status: "False", reason: "NotFailed", message: stored },
-    { type: "Verified", status: "True", reason: "BackupVerified", message: "it was read back and is intact" },
+    { type: "Verified", status: "True", reason: "BackupVerified", message: "the snapshot was read back and is intact" },
   ];
   const part: EtcdBackupStatus = {
     phase: "Verified",
@@ -122,12 +122,12 @@ function wholeSeconds(time: string): string {
 function unfinished({ status }: EtcdBackup, reason: string, message: string): readonly Update[] {
   const isLost = findCondition(status?.conditions, "Failed")?.reason === JOB_LOST;
   const failed = isLost
-    ? { reason: JOB_LOST, message: "its Job was lost once and was begun again" }
-    : { reason: "NotFailed", message: "it has not failed" };
+    ? { reason: JOB_LOST, message: "the backup Job was lost once and was re-created" }
+    : { reason: "NotFailed", message: "the backup has not failed" };
   return [
     { type: "Complete", status: "False", reason, message },
     { type: "Failed", status: "False", ...failed },
-    { type: "Verified", status: "False", reason: "NotStored", message: "it is not stored yet" },
+    { type: "Verified", status: "False", reason: "NotStored", message: "the snapshot is not stored yet" },
   ];
 }
 

@@ -97,11 +97,11 @@ function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
   const { name, namespace } = backup.metadata;
   const { clusterRef, storeRef } = backup.spec;
   if (!hasStore) {
-    const message = `there is no EtcdBackupStore ${storeRef.name} in this namespace: make it, and the backup begins`;
+    const message = `EtcdBackupStore ${storeRef.name} does not exist in this namespace: create it to start the backup`;
     return { kind: "Wait", reason: "StoreNotFound", message };
   }
   if (source.kind === "Unavailable") {
-    return { kind: "Wait", reason: source.reason, message: `the backup has to wait: ${source.message}` };
+    return { kind: "Wait", reason: source.reason, message: `the backup is waiting: ${source.message}` };
   }
   const { clusterUid, clusterId, member, endpoints, isAlone, claim } = source;
   const key = snapshotKey({ namespace, cluster: clusterRef.name, clusterUid, backup: name });
@@ -117,11 +117,11 @@ function begin({ backup, source, hasStore }: BackupObservation): BackupStep {
 function lost({ backup }: BackupObservation): BackupStep {
   const isSecond = findCondition(backup.status?.conditions, "Failed")?.reason === JOB_LOST;
   const message = `${jobOf(backup)} was deleted before its result could be read`;
-  if (!isSecond) return { kind: "Repeat", message: `${message}: it is begun once more` };
+  if (!isSecond) return { kind: "Repeat", message: `${message}: re-creating it` };
   return {
     kind: "Fail",
     reason: JOB_LOST,
-    message: `${message}, twice: find out who deletes it, and write another EtcdBackup`,
+    message: `${message}, twice: find out what deletes the Job, then create another EtcdBackup`,
   };
 }
 

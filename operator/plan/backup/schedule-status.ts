@@ -56,10 +56,10 @@ function retainedOf({
 }
 
 function readiness({ times, obstacle, backups }: ObservedSchedule, ended: ObservedSchedule["ended"]): Ready {
-  if (!times) return notReady("Suspended", "spec.suspend is set: no further backups are begun");
+  if (!times) return notReady("Suspended", "spec.suspend is true: no new backups are started");
   if (times.kind === "Invalid") return notReady("InvalidSchedule", times.problem);
   const next = `the next backup is due at ${timestamp(times.nextMs)}`;
-  if (obstacle) return notReady(obstacle.reason, `${obstacle.message}: no backup can be begun; ${next}`);
+  if (obstacle) return notReady(obstacle.reason, `${obstacle.message}: no backup can start; ${next}`);
   const last = ended.toSorted((a, b) => b.endedMs - a.endedMs)[0];
   if (last?.outcome !== "Failed") return { status: "True", reason: "Scheduled", message: next };
   const failed = backups.find(({ metadata }) => metadata.name === last.name);

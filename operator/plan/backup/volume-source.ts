@@ -18,9 +18,9 @@ export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, 
   const { clusterID, restoring } = cluster?.status ?? {};
   const clusterId = clusterID ?? restoring?.formerClusterID;
   if (!cluster || clusterId === undefined || claim === undefined)
-    return { kind: "Unavailable", reason: "VolumeUnreachable", message: `there is no claim of a member ${member}` };
+    return { kind: "Unavailable", reason: "VolumeUnreachable", message: `member ${member} has no PVC` };
   if (hasPod) {
-    const message = `${member} has a pod: a volume is read only while its member has none`;
+    const message = `${member} has a pod, so its volume cannot be read: hibernate the cluster first`;
     return { kind: "Unavailable", reason: "VolumeInUse", message };
   }
   return { kind: "Ready", clusterUid: cluster.metadata.uid, clusterId, member, endpoints: [], isAlone: true, claim };

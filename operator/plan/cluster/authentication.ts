@@ -8,7 +8,7 @@ import type { Observation } from "./observation.ts";
  */
 export function authenticationOff({ cluster: { auth }, latched }: Observation): Decision | undefined {
   if (auth?.wanted !== false || auth.isOn !== true) return undefined;
-  const message = "authentication is turned off, as spec.auth says";
+  const message = "disabling authentication, because spec.auth.enabled is false";
   const { operation } = latched;
   return { step: { kind: "DisableAuth" }, reason: "ChangingAuthentication", message, ...(operation && { operation }) };
 }
@@ -20,25 +20,28 @@ export function authenticationOff({ cluster: { auth }, latched }: Observation): 
 export function authenticationOn({ cluster: { auth, tls } }: Observation): Decision | undefined {
   if (auth?.isOn === true && auth.keepsTls) {
     const message =
-      "members go on taking clients with TLS: authentication is on, and the operator would have no login without a " +
-      "certificate; write spec.auth.enabled: false, or spec.tls.mode: Optional";
+      "TLS stays enabled, because authentication is enabled and the operator needs a certificate to log in: set spec.auth.enabled to false, or spec.tls.mode to Optional";
     return wait("TlsNeeded", message, RETRY_MS.person);
   }
   if (auth?.wanted !== true || auth.isOn === true) return undefined;
   if (auth.isOn === undefined)
-    return wait("ChangingAuthentication", "no member says yet whether authentication is on", RETRY_MS.process);
+    return wait(
+      "ChangingAuthentication",
+      "waiting for a member to report whether authentication is enabled",
+      RETRY_MS.process,
+    );
   if (auth.lacksTls === true) {
-    const message = "authentication needs members that take clients with TLS alone: write spec.tls.mode: Required";
+    const message = "authentication requires TLS for all clients: set spec.tls.mode to Required";
     return wait("TlsNeeded", message, RETRY_MS.person);
   }
   if (tls.mode !== "Required") {
-    const message = "authentication is turned on as soon as all members take clients with TLS alone";
+    const message = "waiting for all members to require TLS before enabling authentication";
     return wait("ChangingAuthentication", message, RETRY_MS.pod);
   }
   if (auth.waitsFor !== undefined) {
-    const message = `authentication is turned on as soon as EtcdUser ${auth.waitsFor} is ready, so that its application goes on`;
+    const message = `waiting for EtcdUser ${auth.waitsFor} to be ready before enabling authentication, so that its application keeps access`;
     return wait("ChangingAuthentication", message, RETRY_MS.process);
   }
-  const message = "authentication is turned on, with the operator as the user root";
+  const message = "enabling authentication, with the operator as the user root";
   return { step: { kind: "EnableAuth" }, reason: "ChangingAuthentication", message };
 }

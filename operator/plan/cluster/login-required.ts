@@ -6,9 +6,7 @@ import { survivesRestart } from "./lifecycle/restart-outdated.ts";
 
 /** What the operator cannot do, and what a person can. */
 const WITHOUT_LOGIN =
-  "authentication is on, and the operator has no login: no member is added, removed, replaced or restarted, and no " +
-  "backup is taken; to let it go on write spec.tls.mode: Optional, with which it logs in by certificate, or type " +
-  "etcdctl --user root auth disable";
+  "authentication is enabled and the operator cannot log in, so it cannot add, remove, replace or restart members or take backups: set spec.tls.mode to Optional so that it can log in with a certificate, or run etcdctl --user root auth disable";
 
 /** The pods that serve, as far as anybody can see who has not logged in. */
 export function servingBehindLogin({ pods }: Observation): readonly string[] {
@@ -27,7 +25,7 @@ export function restartForLogin(observation: Observation): Decision | undefined 
   if (!doServe || servingBehindLogin(observation).length === 0) return undefined;
   const pod = pods.find((each) => !each.upToDate && survivesRestart(observation, each));
   if (!pod) return undefined;
-  const message = `${pod.name} is restarted with TLS: authentication is on, and the operator logs in by certificate`;
+  const message = `restarting ${pod.name} with TLS: authentication is enabled, and the operator needs a certificate to log in`;
   const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }

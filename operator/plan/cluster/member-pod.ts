@@ -68,13 +68,13 @@ export function complaint(observation: Observation, ordinal: number): string {
   switch (process.kind) {
     case "Unreachable":
       // Of a container that does not run its kubelet knows more.
-      return `${name} does not answer${pod.ready ? "" : `, not ready${when}`}${inBrackets(trouble ?? process.message)}`;
+      return `${name} does not respond${pod.ready ? "" : `, not ready${when}`}${inBrackets(trouble ?? process.message)}`;
     case "Waiting":
       return `${name} ${VOLUME[process.volume]}${inBrackets(process.message)}`;
     case "Starting":
       return `${name} is not ready${when}: ${process.message ?? "it is starting"}`;
     case "LoginRequired":
-      return `${name} wants a login, because authentication is on`;
+      return `${name} requires a login, because authentication is enabled`;
     case "Running":
       return process.healthy
         ? `${name} is not ready${when}`
@@ -87,9 +87,9 @@ function inBrackets(words: string | undefined): string {
 }
 
 const VOLUME = {
-  Empty: "waits with an empty volume",
-  Granted: "waits for leave to start",
+  Empty: "is waiting with an empty volume",
+  Granted: "is waiting for a permit to start",
   Owned: "is about to start",
-  Lost: "waits with a volume that lost its data",
-  Foreign: "has a volume of another cluster",
+  Lost: "is waiting with a volume that has lost its data",
+  Foreign: "has a volume from another cluster",
 } as const;

@@ -9,7 +9,7 @@ import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 /** Adds the finalizer before any object is created, so that the operator never misses the cluster's deletion. */
 export function addFinalizer({ cluster, latched }: Observation): Decision | undefined {
   if (cluster.held) return undefined;
-  const message = "the EtcdCluster gets its finalizer, then its objects are made";
+  const message = "adding the finalizer before creating the cluster's objects";
   return {
     step: { kind: "AddFinalizer" },
     reason: "Bootstrapping",
@@ -35,7 +35,7 @@ export function objectsFirst(observation: Observation, course: Decision): Decisi
   return {
     step,
     reason: "ApplyingObjects",
-    message: "the cluster's objects are brought to what the spec says",
+    message: "updating the cluster's objects to match the spec",
     ...(latched.operation && { operation: latched.operation }),
   };
 }
@@ -76,6 +76,6 @@ function withoutObjects(observation: Observation, { step }: Decision): Decision 
   if (step.kind !== "ScaleStatefulSet" || step.replicas === 0) return undefined;
   const { statefulSet } = observation;
   if (statefulSet ? statefulSet.isFormer !== true : step.replicas <= possiblePods(observation)) return undefined;
-  const message = `the cluster is not begun with: ${refusalText(observation)}`;
+  const message = `cannot create the cluster's pods: ${refusalText(observation)}`;
   return wait("ObjectRefused", message, RETRY_MS.pod, observation.latched.operation);
 }

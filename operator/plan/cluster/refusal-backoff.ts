@@ -47,5 +47,8 @@ export function seriousRefusals({ refusals }: Observation): readonly Refusal[] {
 export function refusalText({ refusals }: Pick<Observation, "refusals">): string {
   const messages = [...new Set(refusals.map(({ message }) => message))].toSorted();
   const others = messages.length - TOLD_MAX;
-  return [...messages.slice(0, TOLD_MAX), ...(others > 0 ? [`${String(others)} more are refused`] : [])].join("; ");
+  return [
+    ...messages.slice(0, TOLD_MAX),
+    ...(others > 0 ? [`${String(others)} more requests were rejected`] : []),
+  ].join("; ");
 }

@@ -19,12 +19,12 @@ export function steadyState(observation: Quorate): Decision {
   if (late.length > 0) return wait("WaitingForPod", late.join("; "), RETRY_MS.pod);
   const leaving = pods.filter((pod) => pod.ordinal >= neededReplicas(observation));
   if (leaving.length > 0) {
-    const message = `${leaving.map((pod) => pod.name).join(", ")} still to stop`;
+    const message = `waiting for ${leaving.map((pod) => pod.name).join(", ")} to stop`;
     return wait("ScalingDown", message, RETRY_MS.pod, latched.operation);
   }
   const turn = upgradeAfter(observation);
   if (turn !== undefined) {
-    const message = `the operator was upgraded; one cluster is rolled at a time, and it is the turn of ${turn}`;
+    const message = `the operator was upgraded and restarts one cluster at a time: waiting for ${turn}`;
     return wait("UpgradeWaiting", message, RETRY_MS.pod);
   }
   return { step: { kind: "None" }, reason: "AsWanted", message: `${String(cluster.wanted)} members, all healthy` };

@@ -20,7 +20,7 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   };
   if (status?.clusterID === undefined) return founding(observation, cluster, known);
   if (isComplete(cluster)) return { kind: "Complete", ...known };
-  const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members serve`;
+  const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
   return {
     kind: "Wait",
     phase: "Joining",
@@ -51,16 +51,16 @@ function founding(
     case "Failed":
       return fail(cluster, fetch);
     case "NotBegun": {
-      const begun = cluster.status?.restoring ? "stops" : "is made";
-      return fetching(`EtcdCluster ${name} ${begun}; a Job is to fetch the snapshot${progressOf(cluster)}`, known);
+      const begun = cluster.status?.restoring ? "is stopping" : "is being created";
+      return fetching(`EtcdCluster ${name} ${begun}; a Job will fetch the snapshot${progressOf(cluster)}`, known);
     }
     case "Running": {
       const { trouble } = fetch;
-      if (!trouble) return fetching(`the Job ${job} fills the volume of ${seed} with the snapshot`, known);
+      if (!trouble) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, known);
       if (nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
-        return fail(cluster, { ...trouble, message: `for an hour in vain: ${trouble.message}` });
+        return fail(cluster, { ...trouble, message: `still failing after an hour: ${trouble.message}` });
       return {
-        ...fetching(`the Job ${job} tries again to fetch the snapshot: ${trouble.message}`, known),
+        ...fetching(`the Job ${job} is retrying to fetch the snapshot: ${trouble.message}`, known),
         reason: trouble.reason,
       };
     }
@@ -69,7 +69,7 @@ function founding(
         kind: "Wait",
         phase: "Seeding",
         reason: "Seeding",
-        message: `${seed} has the data and is to found the cluster${progressOf(cluster)}`,
+        message: `${seed} has the restored data and will bootstrap the cluster${progressOf(cluster)}`,
         ...known,
       };
   }
@@ -90,10 +90,10 @@ function fetching(
 function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobTrouble): RestoreStep {
   const isReturnable = status?.restoring?.formerClusterID !== undefined && !status.seed;
   const left = isReturnable
-    ? `EtcdCluster ${name} goes on with the data that it had`
+    ? `EtcdCluster ${name} resumes with its previous data`
     : status?.restoring
-      ? `EtcdCluster ${name} has no data to go back to: write another EtcdRestore with inPlace: true`
-      : `EtcdCluster ${name}, which was made for it, has no data: delete it and its claims, then write another EtcdRestore`;
+      ? `EtcdCluster ${name} has no previous data to roll back to: create another EtcdRestore with inPlace: true`
+      : `EtcdCluster ${name} was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`;
   return { kind: "Fail", reason, message: `${clipped(message)}. ${left}` };
 }
 

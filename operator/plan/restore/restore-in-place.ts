@@ -24,9 +24,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   if (!status?.snapshot) return sourceStep(observation);
   const { snapshot } = status;
   if (snapshot.member !== undefined && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
-    const message =
-      `${snapshot.key} is what ${snapshot.member} had while EtcdCluster ${name} had no quorum, and the quorum is back: ` +
-      "nothing was touched. To go back to that snapshot all the same, name it with source.snapshot";
+    const message = `${snapshot.key} was taken from ${snapshot.member} alone, and EtcdCluster ${name} has a quorum, so nothing was changed. To restore this snapshot anyway, create an EtcdRestore with source.snapshot`;
     return { kind: "Fail", reason: "QuorumReturned", message };
   }
   if (known === undefined) {
@@ -34,7 +32,7 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     if (unchecked) return unchecked;
   }
   const obstacle = obstacleOf(cluster);
-  const message = `EtcdCluster ${name} is asked to stop, and to begin again with ${snapshot.key}`;
+  const message = `waiting for EtcdCluster ${name} to stop and restart from ${snapshot.key}`;
   return {
     kind: "Wait",
     phase: "Fetching",
@@ -47,12 +45,12 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
 /** A restore that completed without its record would run again if it were created anew. */
 function onceRecorded({ restore, recorded }: RestoreObservation, step: RestoreStep): RestoreStep {
   if (step.kind !== "Complete" || recorded.includes(restore.metadata.name)) return step;
-  const message = "waiting until the cluster has recorded this restore on its claims";
+  const message = "waiting until the cluster has recorded this restore on its PVCs";
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }
 
 function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {
-  const checking = `a Job reads ${snapshot.key} to its end before the cluster stops`;
+  const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
   switch (check.kind) {
     case "Missing":
       return { kind: "Check", snapshot };
@@ -60,13 +58,13 @@ function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): R
       return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
     case "Running": {
       const { reason = "CheckingBackup", message = "" } = check.trouble ?? {};
-      const words = check.trouble ? `${checking}, and tries again: ${message}` : checking;
+      const words = check.trouble ? `${checking}, and is retrying: ${message}` : checking;
       return { kind: "Wait", phase: "Validating", reason, message: words };
     }
     case "Succeeded":
       return undefined;
     case "Failed":
-      return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was touched` };
+      return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was changed` };
   }
 }
 
@@ -75,16 +73,16 @@ function gone(name: string, clusterUid: string | undefined): RestoreStep {
     return {
       kind: "Fail",
       reason: "ClusterDeleted",
-      message: `EtcdCluster ${name} was deleted before the restore was complete`,
+      message: `EtcdCluster ${name} was deleted before the restore completed`,
     };
-  const message = `there is no EtcdCluster ${name} to restore into: leave spec.inPlace out, and it is made`;
+  const message = `EtcdCluster ${name} does not exist: to create it, use an EtcdRestore without spec.inPlace`;
   return { kind: "Fail", reason: "ClusterNotFound", message };
 }
 
 /** What keeps the cluster from beginning with it. */
 function obstacleOf({ spec, status }: EtcdCluster): string | undefined {
-  if (spec.paused) return "it is paused, and begins when spec.paused is false";
-  if (spec.replicas === 0) return "it is scaled to 0, and begins when it has replicas";
-  if (status?.restoring) return "another restore into it is under way";
-  return status?.clusterID === undefined ? "it has no data yet that could be replaced" : undefined;
+  if (spec.paused) return "the cluster is paused; set spec.paused to false";
+  if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
+  if (status?.restoring) return "another restore into the cluster is in progress";
+  return status?.clusterID === undefined ? "the cluster is not bootstrapped yet" : undefined;
 }

@@ -37,9 +37,9 @@ export function restoreSource(restore: EtcdRestore, objects: RestoreSourceObject
   if (latest) return ofSearch(restore, latest, objects);
   if (snapshot) return inStore(restore, { storeRef: snapshot.storeRef, key: snapshot.key }, objects);
   if (!backupRef)
-    return { kind: "Fail", reason: "NoSource", message: "spec.source names neither a backup nor a snapshot" };
+    return { kind: "Fail", reason: "NoSource", message: "spec.source must set one of backupRef, snapshot and latest" };
   const { backup } = objects;
-  if (!backup) return missing(restore, "BackupNotFound", `there is no EtcdBackup ${backupRef.name}`, objects.nowMs);
+  if (!backup) return missing(restore, "BackupNotFound", `EtcdBackup ${backupRef.name} does not exist`, objects.nowMs);
   if (backup.metadata.deletionTimestamp !== undefined)
     return { kind: "Fail", reason: "BackupNotFound", message: `EtcdBackup ${backupRef.name} is being deleted` };
   return ofBackup(restore, backup, objects);
@@ -55,14 +55,14 @@ function ofSearch(
   switch (search.kind) {
     case "Missing":
       if (objects.hasStore(storeRef.name)) return { kind: "Search" };
-      return missing(restore, "StoreNotFound", `there is no EtcdBackupStore ${storeRef.name}`, objects.nowMs);
+      return missing(restore, "StoreNotFound", `EtcdBackupStore ${storeRef.name} does not exist`, objects.nowMs);
     case "Terminating":
-      return { kind: "Wait", reason, message: "the newest backup is looked for once more" };
+      return { kind: "Wait", reason, message: "searching for the latest backup again" };
     case "Running": {
-      const looking = `a Job looks for the newest backup in EtcdBackupStore ${storeRef.name}`;
+      const looking = `a Job is searching for the latest backup in EtcdBackupStore ${storeRef.name}`;
       const { trouble } = search;
       if (!trouble) return { kind: "Wait", reason, message: looking };
-      return { kind: "Wait", reason: trouble.reason, message: `${looking} and tries again: ${trouble.message}` };
+      return { kind: "Wait", reason: trouble.reason, message: `${looking} and is retrying: ${trouble.message}` };
     }
     case "Failed":
       return { kind: "Fail", reason: search.reason, message: search.message };
@@ -76,9 +76,9 @@ function ofSearch(
 }
 
 function wordsOf({ key, revision, completedAt, others }: FoundBackup): string {
-  const newest = `the newest backup is ${key} with revision ${String(revision)}, complete at ${completedAt}`;
+  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}`;
   if (others.length === 0) return newest;
-  return `${newest}; other clusters had the same name and have backups, too: to restore one of them, write source.latest.clusterUID: ${others.join(" or ")}`;
+  return `${newest}; other clusters with the same name also have backups: to restore one of them, set source.latest.clusterUID to ${others.join(" or ")}`;
 }
 
 function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSourceObjects): ResolvedSource {
@@ -94,7 +94,7 @@ function ofBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSour
         message: `EtcdBackup ${name} is not complete yet: ${message}`,
       };
     case "Failed": {
-      const failed = `EtcdBackup ${name} failed, there is nothing to restore: ${message}`;
+      const failed = `EtcdBackup ${name} failed, so there is nothing to restore: ${message}`;
       return { kind: "Fail", reason: "BackupFailed", message: failed };
     }
     case "Completed":
@@ -122,13 +122,13 @@ function isFinal({ metadata, spec, status }: EtcdBackup): boolean {
 function inStore(restore: EtcdRestore, snapshot: RestoreSnapshot, objects: RestoreSourceObjects): ResolvedSource {
   const { name } = snapshot.storeRef;
   if (objects.hasStore(name)) return { kind: "Resolved", snapshot };
-  return missing(restore, "StoreNotFound", `there is no EtcdBackupStore ${name}`, objects.nowMs);
+  return missing(restore, "StoreNotFound", `EtcdBackupStore ${name} does not exist`, objects.nowMs);
 }
 
 function missing({ metadata, status }: EtcdRestore, reason: string, what: string, nowMs: number): ResolvedSource {
   const message = `${what} in namespace ${metadata.namespace}`;
   const sinceMs = Date.parse(status?.startedAt ?? "");
   const isOver = nowMs - sinceMs >= MISSING_LIMIT_MS;
-  if (isOver) return { kind: "Fail", reason, message: `${message}: make it, and write another EtcdRestore` };
+  if (isOver) return { kind: "Fail", reason, message: `${message}: create it, then create another EtcdRestore` };
   return { kind: "Wait", reason, message };
 }

@@ -7,14 +7,14 @@ import type { RestoreSnapshot } from "./restore-source.ts";
 
 /** The first status of a new EtcdRestore. Each function below builds the status of one later stage. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
-  const progress = { phase: "Validating", reason: "Validating", message: "the source is looked at" } as const;
+  const progress = { phase: "Validating", reason: "Validating", message: "validating the source" } as const;
   return { ...progressStatus(restore, progress, nowMs), startedAt: timestamp(nowMs) };
 }
 
 /** A restore that knows its snapshot. */
 export function resolvedStatus(restore: EtcdRestore, snapshot: RestoreSnapshot, nowMs: number): EtcdRestoreStatus {
   const { clusterName, inPlace } = restore.spec;
-  const message = `EtcdCluster ${clusterName} ${inPlace ? "gets the data of" : "is made from"} ${snapshot.key}`;
+  const message = `${inPlace ? "restoring" : "creating"} EtcdCluster ${clusterName} from ${snapshot.key}`;
   return { ...progressStatus(restore, { phase: "Validating", reason: "Validating", message }, nowMs), snapshot };
 }
 
@@ -35,7 +35,7 @@ export function progressStatus(
     },
     [
       { type: "Complete", status: "False", reason, message: said },
-      { type: "Failed", status: "False", reason: "NotFailed", message: "it has not failed" },
+      { type: "Failed", status: "False", reason: "NotFailed", message: "the restore has not failed" },
     ],
     nowMs,
   );

@@ -17,7 +17,7 @@ export function restoreStep(observation: RestoreObservation): RestoreStep {
   if (!cluster) return toMake(observation);
   if (cluster.metadata.annotations?.[ANNOTATIONS.restoreUid] === restore.metadata.uid)
     return followRestore(observation, cluster);
-  const message = `there is an EtcdCluster ${cluster.metadata.name} already, which this restore did not make: nothing was touched. Write an EtcdRestore with another clusterName, or with inPlace: true to give this cluster other data`;
+  const message = `EtcdCluster ${cluster.metadata.name} already exists and was not created by this restore, so nothing was changed. Create an EtcdRestore with another clusterName, or with inPlace: true to replace this cluster's data`;
   return { kind: "Fail", reason: "ClusterExists", message };
 }
 
@@ -25,11 +25,12 @@ function toMake(observation: RestoreObservation): RestoreStep {
   const { restore, leftClaims } = observation;
   const { spec, status } = restore;
   if (spec.template.replicas === 0) {
-    const message = "spec.template.replicas is 0: a cluster is restored into at least one member. Write 1, 3 or 5";
+    const message =
+      "spec.template.replicas is 0, but a restore needs at least one member: create an EtcdRestore with 1, 3 or 5 replicas";
     return { kind: "Fail", reason: "NoMembers", message };
   }
   if (leftClaims.length > 0) {
-    const message = `an earlier EtcdCluster ${spec.clusterName} has left ${leftClaims.join(", ")}, which are not touched: delete these claims if their data may go, or write another clusterName`;
+    const message = `${leftClaims.join(", ")}: retained from an earlier EtcdCluster ${spec.clusterName}, and left unchanged. Delete these PVCs if you do not need their data, or use another clusterName`;
     return { kind: "Fail", reason: "ClaimsExist", message };
   }
   return status?.snapshot ? { kind: "CreateCluster", snapshot: status.snapshot } : sourceStep(observation);
@@ -39,6 +40,6 @@ function made(observation: RestoreObservation, clusterUid: string): RestoreStep 
   const { cluster, restore } = observation;
   if (cluster?.metadata.uid === clusterUid && cluster.metadata.deletionTimestamp === undefined)
     return followRestore(observation, cluster);
-  const message = `EtcdCluster ${restore.spec.clusterName} was deleted before the restore was complete`;
+  const message = `EtcdCluster ${restore.spec.clusterName} was deleted before the restore completed`;
   return { kind: "Fail", reason: "ClusterDeleted", message };
 }

@@ -25,10 +25,11 @@ export function userDeletionStep(
   if (!cluster || cluster.metadata.deletionTimestamp !== undefined || !isLatched(user, cluster))
     return { kind: "Release" };
   const { name } = cluster.metadata;
-  if (cluster.spec.paused) return { kind: "Wait", message: `EtcdCluster ${name} is paused, and still has the user` };
+  if (cluster.spec.paused)
+    return { kind: "Wait", message: `cannot delete the user while EtcdCluster ${name} is paused` };
   if (!account) return { kind: "Look" };
   if ("trouble" in account)
-    return { kind: "Wait", message: `EtcdCluster ${name} still has the user: ${account.trouble}` };
+    return { kind: "Wait", message: `cannot delete the user from EtcdCluster ${name}: ${account.trouble}` };
   const changes: readonly AccountChange[] = [
     ...(account.roles ? [{ kind: "DeleteUser" } as const] : []),
     ...(account.permissions ? [{ kind: "DeleteRole" } as const] : []),

@@ -58,18 +58,21 @@ function refusal({ user, cluster, isReserved, rival }: UserObservation): UserSte
   const name = userName(user);
   const { name: clusterName } = user.spec.clusterRef;
   if (isReserved)
-    return wait("NameReserved", `${name} is the operator or a member: write another EtcdUser, with another spec.name`);
-  if (!cluster) return wait("ClusterNotFound", `there is no EtcdCluster ${clusterName}`);
+    return wait(
+      "NameReserved",
+      `the name ${name} is reserved for the operator or the members: create an EtcdUser with another spec.name`,
+    );
+  if (!cluster) return wait("ClusterNotFound", `EtcdCluster ${clusterName} does not exist`);
   if (cluster.metadata.deletionTimestamp !== undefined)
     return wait("ClusterDeleted", `EtcdCluster ${clusterName} is being deleted`);
   // It goes on serving whom it knows.
   if (cluster.spec.paused)
     return isSettled(user) ? { kind: "LookAgain" } : wait("ClusterPaused", `EtcdCluster ${clusterName} is paused`);
   if (cluster.spec.tls?.secrets) {
-    const remedy = "make the user with etcdctl, and sign its certificate yourself";
+    const remedy = "create the user with etcdctl, and issue its certificate yourself";
     return wait(
       "NoAuthority",
-      `EtcdCluster ${clusterName} has spec.tls.secrets, so the operator signs nothing: ${remedy}`,
+      `EtcdCluster ${clusterName} uses spec.tls.secrets, so the operator cannot issue certificates: ${remedy}`,
     );
   }
   const now = cluster.status?.tls?.mode;
@@ -77,14 +80,14 @@ function refusal({ user, cluster, isReserved, rival }: UserObservation): UserSte
     // Before the operator has looked at a cluster for the first time nobody knows better.
     const isOnItsWay = (cluster.spec.tls?.mode ?? now ?? "Required") !== "Disabled";
     const remedy = isOnItsWay
-      ? "they are on their way"
-      : `write spec.tls.mode: Required into EtcdCluster ${clusterName}`;
-    return wait("TlsRequired", `a user logs in by certificate, and not all members take one: ${remedy}`);
+      ? "waiting for the members to enable TLS"
+      : `set spec.tls.mode to Required in EtcdCluster ${clusterName}`;
+    return wait("TlsRequired", `users authenticate with certificates, but not all members accept TLS: ${remedy}`);
   }
   if (rival === undefined) return undefined;
   return wait(
     "NameTaken",
-    `EtcdUser ${rival} has the user ${name} already: write another EtcdUser, with another spec.name`,
+    `EtcdUser ${rival} already manages the user ${name}: create an EtcdUser with another spec.name`,
   );
 }
 
@@ -101,12 +104,12 @@ function accountStep({ user, cluster, wanted, account, hasSecret }: UserObservat
     // A cluster that was restored has the users of before, who have the operator's roles, perhaps of an EtcdUser of another name.
     const isSomebodyElses = account.roles?.some((role) => role.startsWith(USER_ROLE_PREFIX)) === false;
     if (!isSomebodyElses) return { kind: "Latch" };
-    const remedy = `delete it there if nobody needs it (etcdctl user delete '${name}'), or write an EtcdUser with another spec.name`;
-    return wait("UserExists", `etcd has a user ${name} that no EtcdUser has made: ${remedy}`);
+    const remedy = `delete it if it is unused (etcdctl user delete '${name}'), or create an EtcdUser with another spec.name`;
+    return wait("UserExists", `user ${name} already exists in etcd and was not created by an EtcdUser: ${remedy}`);
   }
   const changes = accountChanges(wanted, account);
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
-    const message = `user ${name} or its role was changed in etcd: change it back, or write spec.drift: Repair`;
+    const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
     return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isSettled: false };
   }
   // A further role may not be there for long, and certificates have to be renewed all the same.

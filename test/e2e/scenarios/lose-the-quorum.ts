@@ -38,7 +38,9 @@ export const loseTheQuorum: Scenario = {
     const startMs = performance.now();
     await followRunbook(test, "recovery-blocked.md#try-again");
     await after.until("it waits for the silent pod", (object) => {
-      return /^x-1 still to stop.*out-of-service/.test(condition(object.status?.conditions, "Ready")?.message ?? "");
+      return /^waiting for x-1 to stop.*out-of-service/.test(
+        condition(object.status?.conditions, "Ready")?.message ?? "",
+      );
     });
     test.check(!(await test.kubectl("get", "jobs")).includes("x-restore"), "nothing is restored while a pod may run");
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: null}");

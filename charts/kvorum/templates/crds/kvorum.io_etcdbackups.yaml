@@ -23,7 +23,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: One backup of a cluster, taken once.
+          description: EtcdBackup is a one-time backup of a cluster.
           required:
             - spec
           properties:
@@ -37,7 +37,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What to back up, and where to. Only deletionPolicy can change.
+              description: The cluster to back up and the destination. Only deletionPolicy can be changed.
               required:
                 - clusterRef
                 - storeRef
@@ -50,7 +50,7 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the object, in the same namespace.
+                      description: The name of the object, in the same namespace.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -58,12 +58,12 @@ spec:
                   description: The EtcdCluster to back up.
                 member:
                   type: string
-                  description: "Take the snapshot from this pod alone, also while the cluster has no quorum: it holds what that member knows, which may lack the last writes. A healthy follower is taken when left out."
+                  description: The pod to take the snapshot from, even if the cluster has no quorum. The snapshot may then lack the latest writes. Defaults to a healthy follower.
                   minLength: 1
                   maxLength: 63
                 fromVolume:
                   type: boolean
-                  description: "Read the volume of that member instead of asking it. The backup fails if the member has a pod: hibernate the cluster first. A recovery takes such backups by itself."
+                  description: If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.
                 storeRef:
                   type: object
                   required:
@@ -72,37 +72,37 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the object, in the same namespace.
+                      description: The name of the object, in the same namespace.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                  description: The EtcdBackupStore that the backup goes to.
+                  description: The EtcdBackupStore that stores the backup.
                 deletionPolicy:
                   type: string
-                  description: "What becomes of the stored snapshot when this object is deleted: Retain keeps it, Delete deletes it."
+                  description: What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it.
                   enum:
                     - Retain
                     - Delete
                   default: Retain
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef && self.storeRef == oldSelf.storeRef && has(self.member) == has(oldSelf.member) && (!has(self.member) || self.member == oldSelf.member)
-                  message: "clusterRef, storeRef and member of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup"
+                  message: "clusterRef, storeRef and member are immutable, because a backup runs only once: create another EtcdBackup"
                 - rule: (has(self.fromVolume) && self.fromVolume) == (has(oldSelf.fromVolume) && oldSelf.fromVolume)
-                  message: "fromVolume of an EtcdBackup cannot change: a backup is taken once. Write another EtcdBackup"
+                  message: "fromVolume is immutable, because a backup runs only once: create another EtcdBackup"
                 - rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)"
-                  message: "fromVolume needs to know whose volume it is: write the name of a pod into member"
+                  message: "fromVolume requires member: set member to the name of the pod whose volume to read"
             status:
               type: object
-              description: What was backed up.
+              description: The observed state of the backup.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status is based on.
                 phase:
                   type: string
-                  description: "Where the backup is. Completed: stored. Verified: read back from the store, and intact."
+                  description: "The phase of the backup. Completed: the snapshot is stored. Verified: the snapshot was read back from the store and is intact."
                   enum:
                     - Pending
                     - Running
@@ -116,11 +116,11 @@ spec:
                 clusterID:
                   type: string
                   maxLength: 4096
-                  description: Id of the cluster, in hex.
+                  description: The cluster ID, in hex.
                 clusterUID:
                   type: string
                   maxLength: 4096
-                  description: UID of the EtcdCluster object.
+                  description: The UID of the EtcdCluster.
                 revision:
                   type: integer
                   format: int64
@@ -128,58 +128,58 @@ spec:
                 raftTerm:
                   type: integer
                   format: int64
-                  description: The raft term of the member when the snapshot was taken.
+                  description: The member's Raft term when the snapshot was taken.
                 raftIndex:
                   type: integer
                   format: int64
-                  description: The last log entry that the snapshot holds.
+                  description: The index of the last Raft log entry in the snapshot.
                 logTrouble:
                   type: string
                   maxLength: 4096
-                  description: "With fromVolume: why the member's last writes may be missing."
+                  description: For a fromVolume backup, the reason why the member's latest writes may be missing.
                 uri:
                   type: string
                   maxLength: 4096
-                  description: Where the snapshot is, such as s3://bucket/key.
+                  description: The URL of the snapshot, such as s3://bucket/key.
                 key:
                   type: string
                   maxLength: 4096
-                  description: Its key within the store, as a restore takes it.
+                  description: The snapshot's key in the store. An EtcdRestore accepts it as source.snapshot.key.
                 sizeBytes:
                   type: integer
                   format: int64
-                  description: Size of the snapshot.
+                  description: The size of the snapshot in bytes.
                 sha256:
                   type: string
                   maxLength: 4096
-                  description: Checksum of the stored bytes.
+                  description: The SHA-256 checksum of the stored snapshot.
                 hashKV:
                   type: integer
                   format: int64
-                  description: HashKV at the revision, to compare with that of a restored cluster.
+                  description: The HashKV at the snapshot's revision, for comparison with a restored cluster.
                 serverVersion:
                   type: string
                   maxLength: 4096
-                  description: Release of Kvorum that made it.
+                  description: The Kvorum version that produced the snapshot.
                 startedAt:
                   type: string
                   format: date-time
-                  description: When it began.
+                  description: When the backup started.
                 completedAt:
                   type: string
                   format: date-time
-                  description: When it was stored.
+                  description: When the snapshot was stored.
                 verifiedAt:
                   type: string
                   format: date-time
-                  description: When it was last read back and found intact.
+                  description: When the snapshot was last read back and found intact.
                 message:
                   type: string
                   maxLength: 4096
-                  description: What it waits for, or why it failed.
+                  description: What the backup is waiting for, or why it failed.
                 conditions:
                   type: array
-                  description: What holds at the moment, one entry a type, each with its reason and since when.
+                  description: The latest observations of the object's state, one per condition type.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -195,11 +195,11 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: What the condition is about, in CamelCase.
+                        description: The type of the condition, in CamelCase.
                         maxLength: 316
                       status:
                         type: string
-                        description: "Whether it holds: True, False or Unknown."
+                        description: "The status of the condition: True, False or Unknown."
                         enum:
                           - "True"
                           - "False"
@@ -207,52 +207,52 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation that was looked at; an older one means that this condition is out of date.
+                        description: The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when the status is what it is.
+                        description: When the status last changed.
                       reason:
                         type: string
-                        description: Why, in one CamelCase word, for programs.
+                        description: A machine-readable reason for the status, in CamelCase.
                         maxLength: 128
                       message:
                         type: string
-                        description: "Why, in a sentence, for people: what is waited for."
+                        description: A human-readable explanation of the status.
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 56 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-              message: "the name of an EtcdBackup must have at most 56 characters, lower-case letters, digits and '-', and begin with a letter: its Jobs are named after it"
+              message: "the name of an EtcdBackup must have at most 56 characters (lower-case letters, digits and '-') and start with a letter: the names of its Jobs are derived from it"
       subresources:
         status: {}
       additionalPrinterColumns:
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
-          description: What was backed up.
+          description: The cluster that is backed up.
         - name: Phase
           type: string
           jsonPath: .status.phase
-          description: Where the backup is.
+          description: The phase of the backup.
         - name: Revision
           type: integer
           jsonPath: .status.revision
-          description: Revision that it holds.
+          description: The revision of the snapshot.
         - name: Bytes
           type: integer
           jsonPath: .status.sizeBytes
-          description: Size of the snapshot.
+          description: The size of the snapshot in bytes.
         - name: Completed
           type: date
           jsonPath: .status.completedAt
-          description: Time since it was stored.
+          description: Time since the snapshot was stored.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time since it was made.
+          description: Time since the object was created.
         - name: URI
           type: string
           jsonPath: .status.uri
-          description: Where the snapshot is.
+          description: The URL of the snapshot.
           priority: 1
 {{- end }}

@@ -25,7 +25,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A cluster of Kvorum servers, which any etcd client can talk to.
+          description: EtcdCluster is a cluster of etcd-compatible Kvorum servers.
           required:
             - spec
           properties:
@@ -43,42 +43,42 @@ spec:
                 replicas:
                   type: integer
                   format: int32
-                  description: "Number of members, 0 to 7. 0 hibernates the cluster: no pods run, data and identity are kept."
+                  description: "The number of members, 0 to 7. 0 hibernates the cluster: no pods run, and the data and the cluster ID are kept."
                   default: 3
                   x-kubernetes-validations:
                     - rule: self >= 0 && self <= 7
-                      message: "replicas must be 0 to 7: write 1, 3 or 5, or 0 to hibernate the cluster with its data kept"
+                      message: "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate the cluster and keep its data"
                 version:
                   type: string
-                  description: Release of Kvorum that the members run, which is the image's tag. The operator's own when left out.
+                  description: The Kvorum version that the members run, used as the image tag. Defaults to the operator's version.
                   maxLength: 64
                   x-kubernetes-validations:
                     - rule: self.matches('^[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$')
-                      message: must be a release of Kvorum such as 0.2.0; leave it out to run the operator's own
+                      message: must be a Kvorum version such as 0.2.0; omit it to use the operator's version
                 image:
                   type: object
-                  description: Image of the members; the operator's own when left out.
+                  description: The members' container image. Defaults to the operator's image.
                   default:
                     pullPolicy: IfNotPresent
                   properties:
                     repository:
                       type: string
-                      description: Repository without tag, such as registry.example.com/kvorum. The operator's own when left out.
+                      description: The image repository without a tag, such as registry.example.com/kvorum. Defaults to the operator's repository.
                       minLength: 1
                       maxLength: 255
                       x-kubernetes-validations:
                         - rule: "!self.contains('@') && self.matches('^[a-zA-Z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*$') && !self.matches('^[^/]*:[0-9]+$')"
-                          message: "must be a repository alone: write the tag as spec.version and the digest as spec.image.digest"
+                          message: "must be a repository without a tag or digest: set the tag in spec.version and the digest in spec.image.digest"
                     digest:
                       type: string
-                      description: "Exact image, whatever the tag says: sha256: and 64 hex digits."
+                      description: "The image digest: sha256: followed by 64 hex digits. Takes precedence over the tag."
                       maxLength: 71
                       x-kubernetes-validations:
                         - rule: self.matches('^sha256:[0-9a-f]{64}$')
-                          message: "must be sha256: and 64 lower-case hex digits, as `docker images --digests` prints it"
+                          message: "must be sha256: followed by 64 lower-case hex digits, as printed by `docker images --digests`"
                     pullPolicy:
                       type: string
-                      description: When a node pulls the image.
+                      description: The image pull policy.
                       enum:
                         - IfNotPresent
                         - Always
@@ -86,7 +86,7 @@ spec:
                       default: IfNotPresent
                     pullSecrets:
                       type: array
-                      description: Secrets with which the image is pulled.
+                      description: The Secrets used to pull the image.
                       maxItems: 8
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -98,12 +98,12 @@ spec:
                         properties:
                           name:
                             type: string
-                            description: Name of the Secret.
+                            description: The name of the Secret.
                             minLength: 1
                             maxLength: 253
                 storage:
                   type: object
-                  description: The volume of each member.
+                  description: The persistent volume of each member.
                   default:
                     size: 10Gi
                   properties:
@@ -112,27 +112,27 @@ spec:
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
-                          message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the log alone takes 128Mi"
-                      description: "Size of the volume. It may grow later, if the StorageClass lets it. Volumes never shrink: less than they have is refused."
+                          message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the WAL alone needs 128Mi"
+                      description: The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size is rejected.
                       default: 10Gi
                     storageClassName:
                       type: string
-                      description: StorageClass of the volumes; the default class when left out.
+                      description: The StorageClass of the volumes. Defaults to the default StorageClass.
                       maxLength: 253
                   x-kubernetes-validations:
                     - rule: "(has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
-                      message: "storage.storageClassName cannot change: write the former one, or restore a backup into a cluster with another class"
+                      message: "storage.storageClassName is immutable: revert the change, or restore a backup into a new cluster with the other class"
                       fieldPath: .storageClassName
                 server:
                   type: object
-                  description: How the server runs.
+                  description: Server settings.
                   default:
                     heartbeatInterval: 100ms
                     electionTimeout: 1s
                   properties:
                     compatibility:
                       type: string
-                      description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
+                      description: The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.
                       enum:
                         - v3.6
                         - v3.7
@@ -142,23 +142,23 @@ spec:
                       x-kubernetes-validations:
                         - rule: isQuantity(string(self))
                           message: must be a quantity such as 500m, 2, 512Mi or 10Gi
-                      description: "Size of the data at which writes are refused, at most half of storage.size: a member that catches up holds the old data and the new for a while. Half of storage.size, and at most 8Gi, when left out."
+                      description: The database size at which the cluster rejects writes. It must be at most half of storage.size, because a member that installs a snapshot briefly holds two copies of the data. Defaults to half of storage.size, up to 8Gi.
                     autoCompaction:
                       type: object
-                      description: What history to keep. Without it all history is kept until a client compacts (kube-apiserver does).
+                      description: Automatic compaction of the key history. If unset, all history is kept until a client compacts it, as kube-apiserver does.
                       required:
                         - retention
                       properties:
                         mode:
                           type: string
-                          description: Whether history is measured as a time or as a number of revisions.
+                          description: Whether retention is a duration (Periodic) or a number of revisions (Revision).
                           enum:
                             - Periodic
                             - Revision
                           default: Periodic
                         retention:
                           type: string
-                          description: "What to keep: a duration such as 1h with mode Periodic, a number of revisions with mode Revision."
+                          description: "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision."
                           maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.mode != 'Periodic' || self.retention.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
@@ -170,17 +170,17 @@ spec:
                     snapshotCount:
                       type: integer
                       format: int64
-                      description: Applied entries after which the log is covered by a new snapshot; 10000 when left out.
+                      description: The number of applied entries that triggers a Raft snapshot. Defaults to 10000.
                       x-kubernetes-validations:
                         - rule: self >= 100 && self <= 10000000
-                          message: snapshotCount must be 100 to 10000000; 10000 suits most
+                          message: snapshotCount must be 100 to 10000000; 10000 suits most clusters
                     heartbeatInterval:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                           message: must be a duration such as 100ms, 30s, 5m or 720h
-                      description: "Time between two heartbeats of the leader: about one round trip between members."
+                      description: The interval between the leader's heartbeats. Use about one round-trip time between members.
                       default: 100ms
                     electionTimeout:
                       type: string
@@ -188,11 +188,11 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                           message: must be a duration such as 100ms, 30s, 5m or 720h
-                      description: "Time without a leader before an election: ten round trips between members, at most 50s."
+                      description: How long a follower waits for the leader before it starts an election. Use about ten round-trip times, and at most 50s.
                       default: 1s
                     extraArgs:
                       type: array
-                      description: More flags for the server, for those that have no field here. See the reference of the server's flags.
+                      description: Additional server flags that have no field in this spec. See docs/server/flags.md.
                       maxItems: 32
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -205,34 +205,34 @@ spec:
                         properties:
                           name:
                             type: string
-                            description: Name of the flag without dashes, such as max-txn-ops.
+                            description: The flag name without leading dashes, such as max-txn-ops.
                             maxLength: 64
                             x-kubernetes-validations:
                               - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                                message: must be the name of a flag without leading dashes and without its value, such as max-txn-ops
+                                message: must be a flag name without leading dashes or a value, such as max-txn-ops
                           value:
                             type: string
-                            description: Value of the flag, such as 256 or true.
+                            description: The flag value, such as 256 or true.
                             maxLength: 1024
                         x-kubernetes-validations:
                           - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'})"
-                            message: "this flag has a field of its own in spec.server: write that instead"
-                            messageExpression: "'--' + self.name + ' has a field of its own: write ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'}[self.name] + ' instead'"
+                            message: "this flag has its own field in spec.server: set that field instead"
+                            messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'}[self.name] + ' instead'"
                             fieldPath: .name
                           - rule: "!(self.name in ['name', 'data-dir', 'wal-dir', 'config-file', 'listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls', 'initial-advertise-peer-urls', 'advertise-client-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'strict-reconfig-check', 'max-learners', 'force-new-cluster', 'unsafe-no-fsync', 'cert-file', 'key-file', 'trusted-ca-file', 'auto-tls', 'self-signed-cert-validity']) && !self.name.startsWith('discovery') && !self.name.startsWith('peer-') && !self.name.startsWith('client-') && !self.name.startsWith('tls-') && !self.name.startsWith('force-new-cluster-')"
-                            message: "the operator sets this flag itself: leave it out"
-                            messageExpression: "'--' + self.name + ' is set by the operator alone: leave it out'"
+                            message: "this flag is managed by the operator: remove it"
+                            messageExpression: "'--' + self.name + ' is managed by the operator: remove it'"
                             fieldPath: .name
                   x-kubernetes-validations:
                     - rule: "!self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || (duration(self.heartbeatInterval) >= duration('10ms') && duration(self.heartbeatInterval) <= duration('5s'))"
-                      message: "heartbeatInterval must be 10ms to 5s: write about one round trip between members, such as 100ms"
+                      message: "heartbeatInterval must be 10ms to 5s: use about one round-trip time between members, such as 100ms"
                       fieldPath: .heartbeatInterval
                     - rule: "!self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || !self.electionTimeout.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || (duration(self.electionTimeout) >= duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) && duration(self.electionTimeout) <= duration('50s'))"
-                      message: "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: write 10 times heartbeatInterval"
+                      message: "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: use 10 times heartbeatInterval"
                       fieldPath: .electionTimeout
                 resources:
                   type: object
-                  description: What the container of a member asks for and may use at most.
+                  description: Resource requests and limits of each member's container.
                   properties:
                     requests:
                       type: object
@@ -247,7 +247,7 @@ spec:
                           message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
                         - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                           message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
-                      description: "What a node must have free, such as cpu: 500m and memory: 1Gi."
+                      description: "Resource requests, such as cpu: 500m and memory: 1Gi."
                     limits:
                       type: object
                       maxProperties: 16
@@ -261,16 +261,16 @@ spec:
                           message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
                         - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                           message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
-                      description: What it may use at most. Too little memory ends the process.
+                      description: Resource limits. A member that exceeds its memory limit is killed.
                 scheduling:
                   type: object
-                  description: Where the pods run.
+                  description: Scheduling constraints for the pods.
                   default:
                     podAntiAffinity: Preferred
                   properties:
                     podAntiAffinity:
                       type: string
-                      description: "Whether two members may share a node: Preferred avoids it, Required leaves a pod pending instead, None does not care."
+                      description: Anti-affinity between members. Preferred avoids placing two members on one node. Required leaves a pod pending instead. None sets no anti-affinity.
                       enum:
                         - Preferred
                         - Required
@@ -278,7 +278,7 @@ spec:
                       default: Preferred
                     topologySpread:
                       type: array
-                      description: How members spread over groups of nodes. Over zones, as far as possible, when left out; [] for not at all.
+                      description: How members are spread across topology domains. Defaults to a best-effort spread across zones. [] disables spreading.
                       maxItems: 8
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -290,19 +290,19 @@ spec:
                         properties:
                           topologyKey:
                             type: string
-                            description: Label of nodes whose values are the places to spread over, such as topology.kubernetes.io/zone.
+                            description: The node label whose values are the topology domains, such as topology.kubernetes.io/zone.
                             minLength: 1
                             maxLength: 317
                           maxSkew:
                             type: integer
                             format: int32
-                            description: How many members more one place may hold than another.
+                            description: The maximum difference between the numbers of members in two domains.
                             default: 1
                             minimum: 1
                             maximum: 7
                           whenUnsatisfiable:
                             type: string
-                            description: "What to do with a pod that would break this: run it anyway, or leave it pending."
+                            description: "What to do with a pod that would violate the constraint: schedule it anyway, or leave it pending."
                             enum:
                               - ScheduleAnyway
                               - DoNotSchedule
@@ -370,7 +370,7 @@ spec:
                                             maxLength: 253
                                       x-kubernetes-validations:
                                         - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                          message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                     description: Requirements on the node's labels.
                                   matchFields:
                                     type: array
@@ -407,7 +407,7 @@ spec:
                                             maxLength: 253
                                       x-kubernetes-validations:
                                         - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                          message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                     description: Requirements on the node's fields.
                         preferredDuringSchedulingIgnoredDuringExecution:
                           type: array
@@ -423,7 +423,7 @@ spec:
                               weight:
                                 type: integer
                                 format: int32
-                                description: Weight of the term.
+                                description: The weight of the term.
                                 minimum: 1
                                 maximum: 100
                               preference:
@@ -465,7 +465,7 @@ spec:
                                             maxLength: 253
                                       x-kubernetes-validations:
                                         - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                          message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                     description: Requirements on the node's labels.
                                   matchFields:
                                     type: array
@@ -502,11 +502,11 @@ spec:
                                             maxLength: 253
                                       x-kubernetes-validations:
                                         - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                          message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                          message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                     description: Requirements on the node's fields.
                     tolerations:
                       type: array
-                      description: Taints of nodes that the pods tolerate.
+                      description: The pods' tolerations.
                       maxItems: 32
                       x-kubernetes-list-type: atomic
                       items:
@@ -514,7 +514,7 @@ spec:
                         properties:
                           key:
                             type: string
-                            description: Key of the taint; empty with operator Exists tolerates all.
+                            description: The taint key. An empty key with operator Exists tolerates all taints.
                             maxLength: 317
                           operator:
                             type: string
@@ -525,10 +525,10 @@ spec:
                           value:
                             type: string
                             maxLength: 63
-                            description: Value of the taint, with operator Equal.
+                            description: The taint value, for operator Equal.
                           effect:
                             type: string
-                            description: Effect of the taint; all when left out.
+                            description: The taint effect to tolerate. Defaults to all effects.
                             enum:
                               - NoSchedule
                               - PreferNoSchedule
@@ -536,18 +536,18 @@ spec:
                           tolerationSeconds:
                             type: integer
                             format: int64
-                            description: How long a NoExecute taint is tolerated; for ever when left out.
+                            description: How many seconds a NoExecute taint is tolerated. If unset, it is tolerated forever.
                     priorityClassName:
                       type: string
-                      description: PriorityClass of the pods.
+                      description: The pods' PriorityClass.
                       maxLength: 253
                 podMetadata:
                   type: object
-                  description: Labels and annotations of the members' pods and of the pods of the cluster's Jobs. A change restarts the members one at a time. The operator's own labels win, and keys that begin with kvorum.io/ are ignored.
+                  description: Labels and annotations for the members' pods and the pods of the cluster's Jobs. A change triggers a rolling restart. The operator's own labels take precedence, and keys that start with kvorum.io/ are ignored.
                   properties:
                     labels:
                       type: object
-                      description: Additional labels of the pods.
+                      description: Additional pod labels.
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -555,39 +555,39 @@ spec:
                         pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                     annotations:
                       type: object
-                      description: Additional annotations of the pods.
+                      description: Additional pod annotations.
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
                 disruption:
                   type: object
-                  description: What may interrupt members on purpose, such as the drain of a node.
+                  description: Limits on voluntary disruptions, such as node drains.
                   default:
                     podDisruptionBudget: Auto
                     unhealthyPodEvictionPolicy: AlwaysAllow
                   properties:
                     podDisruptionBudget:
                       type: string
-                      description: Auto allows evictions only while more than half of three voters or more stay; one of two members, and a lone one, may always be evicted, or its node could never be drained. None makes no budget.
+                      description: Auto creates a PodDisruptionBudget. With three or more voters, it allows an eviction only if a majority remains. With one or two members, it always allows one eviction, so that nodes can be drained. None creates no budget.
                       enum:
                         - Auto
                         - None
                       default: Auto
                     unhealthyPodEvictionPolicy:
                       type: string
-                      description: Whether a pod that is not ready may be evicted even while the budget is used up.
+                      description: Whether a pod that is not ready may be evicted even if the budget allows no disruption.
                       enum:
                         - AlwaysAllow
                         - IfHealthyBudget
                       default: AlwaysAllow
                 service:
                   type: object
-                  description: The Service NAME-client, by which clients reach the members that serve.
+                  description: The Service NAME-client, which routes clients to the members that are serving.
                   properties:
                     type:
                       type: string
-                      description: "ClusterIP: from within the Kubernetes cluster. NodePort: on a port of every node, too. LoadBalancer: at an address of its own, too, which the cloud or a program such as MetalLB gives. status.endpoints.external says where; the members' certificate names it."
+                      description: The Service type. ClusterIP is reachable inside the Kubernetes cluster. NodePort adds a port on every node. LoadBalancer adds an address from the cloud provider or a controller such as MetalLB. The external address appears in status.endpoints.external and in the members' certificate.
                       enum:
                         - ClusterIP
                         - NodePort
@@ -595,14 +595,14 @@ spec:
                       default: ClusterIP
                     annotations:
                       type: object
-                      description: Annotations of the Service, for whoever makes its load balancer or its DNS name.
+                      description: Annotations for the Service, for example to configure a load balancer or a DNS controller.
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
                     labels:
                       type: object
-                      description: Labels of the Service beside those that the operator gives it.
+                      description: Additional labels for the Service.
                       maxProperties: 32
                       additionalProperties:
                         type: string
@@ -610,23 +610,23 @@ spec:
                     nodePort:
                       type: integer
                       format: int32
-                      description: The port of the nodes; Kubernetes takes a free one when left out.
+                      description: The node port. If unset, Kubernetes allocates one.
                       minimum: 1
                       maximum: 65535
                     externalTrafficPolicy:
                       type: string
-                      description: "Cluster: every node leads to every member. Local: only to those on itself, which see the client's own address. Cluster when left out."
+                      description: "Cluster (the default): every node forwards to every member. Local: a node forwards only to its own members, which see the client's source address."
                       enum:
                         - Cluster
                         - Local
                     loadBalancerClass:
                       type: string
-                      description: Who makes the load balancer, where several programs can; the default one when left out.
+                      description: The load balancer implementation. If unset, the default implementation is used.
                       minLength: 1
                       maxLength: 317
                     loadBalancerSourceRanges:
                       type: array
-                      description: Addresses that the load balancer takes clients from, such as 192.0.2.0/24; all when left out.
+                      description: The client address ranges that the load balancer accepts, such as 192.0.2.0/24. Defaults to all addresses.
                       maxItems: 64
                       x-kubernetes-list-type: set
                       items:
@@ -635,28 +635,28 @@ spec:
                         maxLength: 64
                   x-kubernetes-validations:
                     - rule: self.type == 'LoadBalancer' || (!has(self.loadBalancerClass) && !has(self.loadBalancerSourceRanges))
-                      message: loadBalancerClass and loadBalancerSourceRanges need type LoadBalancer
+                      message: loadBalancerClass and loadBalancerSourceRanges require type LoadBalancer
                       fieldPath: .type
                     - rule: self.type != 'ClusterIP' || (!has(self.nodePort) && !has(self.externalTrafficPolicy))
-                      message: nodePort and externalTrafficPolicy need type NodePort or LoadBalancer
+                      message: nodePort and externalTrafficPolicy require type NodePort or LoadBalancer
                       fieldPath: .type
                     - rule: "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) ? has(oldSelf.loadBalancerClass) && self.loadBalancerClass == oldSelf.loadBalancerClass : !has(oldSelf.loadBalancerClass))"
-                      message: "loadBalancerClass cannot change while there is a load balancer: write type ClusterIP first"
+                      message: "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first"
                       fieldPath: .loadBalancerClass
                 access:
                   type: object
-                  description: Who may reach the members over the network. It takes a network plugin that enforces NetworkPolicies, as most do.
+                  description: Network access to the members. Requires a network plugin that enforces NetworkPolicies.
                   properties:
                     networkPolicy:
                       type: string
-                      description: "Auto makes a NetworkPolicy: peers reach only each other, clients are those named below. Clusters that were made before there was this field get one as soon as clients are named. None leaves the ports open to every pod."
+                      description: Auto creates a NetworkPolicy that limits the peer port to the members and the client port to the sources in clients. An existing cluster without a policy gets one when clients is set. None leaves the ports open to every pod.
                       enum:
                         - Auto
                         - None
                       default: Auto
                     clients:
                       type: array
-                      description: "Who may reach the client port, beside the operator and its Jobs: peers as a NetworkPolicy names them. All pods of the cluster's own namespace when left out; [] for nobody."
+                      description: NetworkPolicy peers that may connect to the client port, in addition to the operator and its Jobs. Defaults to all pods in the cluster's namespace. [] allows no other clients.
                       maxItems: 32
                       x-kubernetes-list-type: atomic
                       items:
@@ -668,14 +668,14 @@ spec:
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels with their values, all of which must be there.
+                                description: Labels that must all be present with these values.
                                 maxProperties: 16
                                 additionalProperties:
                                   type: string
                                   maxLength: 63
                               matchExpressions:
                                 type: array
-                                description: Conditions on labels, all of which must hold.
+                                description: Label requirements that must all be met.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -688,10 +688,10 @@ spec:
                                       type: string
                                       minLength: 1
                                       maxLength: 317
-                                      description: Key of the label.
+                                      description: The label key.
                                     operator:
                                       type: string
-                                      description: What is asked of it.
+                                      description: How the label is compared with the values.
                                       enum:
                                         - In
                                         - NotIn
@@ -699,27 +699,27 @@ spec:
                                         - DoesNotExist
                                     values:
                                       type: array
-                                      description: Its values, with In and NotIn.
+                                      description: The values for the operators In and NotIn.
                                       maxItems: 32
                                       x-kubernetes-list-type: atomic
                                       items:
                                         type: string
                                         maxLength: 63
-                            description: Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.
+                            description: Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.
                           podSelector:
                             type: object
                             x-kubernetes-map-type: atomic
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels with their values, all of which must be there.
+                                description: Labels that must all be present with these values.
                                 maxProperties: 16
                                 additionalProperties:
                                   type: string
                                   maxLength: 63
                               matchExpressions:
                                 type: array
-                                description: Conditions on labels, all of which must hold.
+                                description: Label requirements that must all be met.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -732,10 +732,10 @@ spec:
                                       type: string
                                       minLength: 1
                                       maxLength: 317
-                                      description: Key of the label.
+                                      description: The label key.
                                     operator:
                                       type: string
-                                      description: What is asked of it.
+                                      description: How the label is compared with the values.
                                       enum:
                                         - In
                                         - NotIn
@@ -743,27 +743,27 @@ spec:
                                         - DoesNotExist
                                     values:
                                       type: array
-                                      description: Its values, with In and NotIn.
+                                      description: The values for the operators In and NotIn.
                                       maxItems: 32
                                       x-kubernetes-list-type: atomic
                                       items:
                                         type: string
                                         maxLength: 63
-                            description: Pods with these labels; all when left out, or {}.
+                            description: Selects pods by label. Selects all pods if unset or {}.
                           ipBlock:
                             type: object
-                            description: Addresses outside of the Kubernetes cluster.
+                            description: An IP address range outside the Kubernetes cluster.
                             required:
                               - cidr
                             properties:
                               cidr:
                                 type: string
-                                description: Such as 192.0.2.0/24 or 2001:db8::/64.
+                                description: The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.
                                 minLength: 1
                                 maxLength: 64
                               except:
                                 type: array
-                                description: Blocks within it that are left out.
+                                description: Ranges to exclude from cidr.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -772,10 +772,10 @@ spec:
                                   maxLength: 64
                         x-kubernetes-validations:
                           - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
-                            message: write podSelector, namespaceSelector or both, or an ipBlock alone
+                            message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
                     metrics:
                       type: array
-                      description: Who may reach the port for metrics, where there is a NetworkPolicy. When left out, the namespace monitoring and those with the label kvorum.io/monitoring=true, but an older policy that lets in everybody stays so; [] for nobody.
+                      description: NetworkPolicy peers that may connect to the metrics port, if the cluster has a NetworkPolicy. Defaults to the namespace monitoring and to namespaces labeled kvorum.io/monitoring=true. If unset, an existing policy that allows all sources stays open. [] allows none.
                       maxItems: 32
                       x-kubernetes-list-type: atomic
                       items:
@@ -787,14 +787,14 @@ spec:
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels with their values, all of which must be there.
+                                description: Labels that must all be present with these values.
                                 maxProperties: 16
                                 additionalProperties:
                                   type: string
                                   maxLength: 63
                               matchExpressions:
                                 type: array
-                                description: Conditions on labels, all of which must hold.
+                                description: Label requirements that must all be met.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -807,10 +807,10 @@ spec:
                                       type: string
                                       minLength: 1
                                       maxLength: 317
-                                      description: Key of the label.
+                                      description: The label key.
                                     operator:
                                       type: string
-                                      description: What is asked of it.
+                                      description: How the label is compared with the values.
                                       enum:
                                         - In
                                         - NotIn
@@ -818,27 +818,27 @@ spec:
                                         - DoesNotExist
                                     values:
                                       type: array
-                                      description: Its values, with In and NotIn.
+                                      description: The values for the operators In and NotIn.
                                       maxItems: 32
                                       x-kubernetes-list-type: atomic
                                       items:
                                         type: string
                                         maxLength: 63
-                            description: Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.
+                            description: Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.
                           podSelector:
                             type: object
                             x-kubernetes-map-type: atomic
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels with their values, all of which must be there.
+                                description: Labels that must all be present with these values.
                                 maxProperties: 16
                                 additionalProperties:
                                   type: string
                                   maxLength: 63
                               matchExpressions:
                                 type: array
-                                description: Conditions on labels, all of which must hold.
+                                description: Label requirements that must all be met.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -851,10 +851,10 @@ spec:
                                       type: string
                                       minLength: 1
                                       maxLength: 317
-                                      description: Key of the label.
+                                      description: The label key.
                                     operator:
                                       type: string
-                                      description: What is asked of it.
+                                      description: How the label is compared with the values.
                                       enum:
                                         - In
                                         - NotIn
@@ -862,27 +862,27 @@ spec:
                                         - DoesNotExist
                                     values:
                                       type: array
-                                      description: Its values, with In and NotIn.
+                                      description: The values for the operators In and NotIn.
                                       maxItems: 32
                                       x-kubernetes-list-type: atomic
                                       items:
                                         type: string
                                         maxLength: 63
-                            description: Pods with these labels; all when left out, or {}.
+                            description: Selects pods by label. Selects all pods if unset or {}.
                           ipBlock:
                             type: object
-                            description: Addresses outside of the Kubernetes cluster.
+                            description: An IP address range outside the Kubernetes cluster.
                             required:
                               - cidr
                             properties:
                               cidr:
                                 type: string
-                                description: Such as 192.0.2.0/24 or 2001:db8::/64.
+                                description: The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.
                                 minLength: 1
                                 maxLength: 64
                               except:
                                 type: array
-                                description: Blocks within it that are left out.
+                                description: Ranges to exclude from cidr.
                                 maxItems: 16
                                 x-kubernetes-list-type: atomic
                                 items:
@@ -891,10 +891,10 @@ spec:
                                   maxLength: 64
                         x-kubernetes-validations:
                           - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
-                            message: write podSelector, namespaceSelector or both, or an ipBlock alone
+                            message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
                 tls:
                   type: object
-                  description: TLS between clients and members, and among members. The operator makes an authority for the cluster, and certificates that it renews; what an application needs is in the Secret NAME-connection.
+                  description: TLS for client and peer traffic. By default, the operator creates a CA for the cluster, and issues and renews the certificates. Applications find their certificate in the Secret NAME-connection.
                   properties:
                     mode:
                       type: string
@@ -902,7 +902,7 @@ spec:
                         - Disabled
                         - Optional
                         - Required
-                      description: "Disabled: plain HTTP. Optional: members take clients and each other with and without TLS, on the same ports, which is how a cluster changes while it serves. Required: only with a certificate of the cluster's authority. Left out, a new cluster begins with Required, one that adopts volumes with Optional, and any other stays as it is."
+                      description: "Disabled: plain HTTP. Optional: members accept both TLS and plaintext on the same ports, which lets a running cluster switch modes. Required: clients and peers need a certificate from the cluster's CA. If unset, a new cluster uses Required and an existing cluster keeps its mode. A cluster that adopts volumes uses the mode recorded on their PVCs; without a record it uses Optional, or Required if auth.enabled is true."
                     authoritySecretRef:
                       type: object
                       required:
@@ -911,38 +911,38 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: A Secret with an authority of yours, in tls.crt and tls.key, from which the operator makes the certificates instead of one of its own. It needs the label kvorum.io/authority-of with the name of this EtcdCluster.
+                      description: A Secret with your own CA in tls.crt and tls.key. The operator signs the certificates with it instead of creating a CA. The Secret needs the label kvorum.io/authority-of, set to the name of this EtcdCluster.
                     issuerRef:
                       type: object
-                      description: An issuer of cert-manager that signs the cluster's authority. It must be able to issue CA certificates, and the operator's chart needs certManager.enabled.
+                      description: A cert-manager issuer that signs the cluster's CA. It must be able to issue CA certificates. Requires the chart value certManager.enabled.
                       required:
                         - name
                       properties:
                         name:
                           type: string
-                          description: Name of the issuer.
+                          description: The name of the issuer.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                         kind:
                           type: string
-                          description: Issuer if left out; ClusterIssuer, or the kind of an external issuer.
+                          description: "The kind of the issuer: Issuer (the default), ClusterIssuer, or the kind of an external issuer."
                           minLength: 1
                           maxLength: 63
                         group:
                           type: string
-                          description: API group of an external issuer; cert-manager.io if left out.
+                          description: The API group of an external issuer. Defaults to cert-manager.io.
                           minLength: 1
                           maxLength: 253
                     secrets:
                       type: object
-                      description: "Certificates that you bring and renew, instead of an authority: Secrets with tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of with the name of this EtcdCluster. The operator checks and copies them. Such a cluster has no EtcdUsers."
+                      description: User-provided certificates, which you issue and renew. Each Secret needs tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of, set to the name of this EtcdCluster. The operator validates and copies them. EtcdUsers are not supported with user-provided certificates.
                       required:
                         - members
                         - operator
@@ -955,12 +955,12 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: "For the members, as servers and as clients. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names."
+                          description: "The members' certificate, for server and client authentication. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names."
                         operator:
                           type: object
                           required:
@@ -969,12 +969,12 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: "For the operator. Common name: root."
+                          description: "The operator's client certificate. Common name: root."
                         backup:
                           type: object
                           required:
@@ -983,12 +983,12 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: "For the Jobs of backups, which otherwise use the operator's. Common name: root."
+                          description: "The client certificate of backup Jobs. Common name: root. Defaults to the operator's certificate."
                         connection:
                           type: object
                           required:
@@ -997,15 +997,15 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: For applications, which find it in the Secret NAME-connection. Without it there is none.
+                          description: The client certificate for applications, which the operator copies to the Secret NAME-connection. If unset, that Secret is not created.
                     names:
                       type: array
-                      description: "More DNS names and addresses under which clients reach the members, for their certificate: those of a load balancer, for instance."
+                      description: Additional DNS names and IP addresses for the members' certificate, such as those of a load balancer.
                       maxItems: 32
                       x-kubernetes-list-type: set
                       items:
@@ -1013,24 +1013,24 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                           - rule: self.matches('^([*][.])?([0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?[.])*[0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?$') || self.matches('^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*$')
-                            message: must be a DNS name, *.DOMAIN or an IP address, without scheme and port
+                            message: must be a DNS name, *.DOMAIN or an IP address, without a scheme or port
                   x-kubernetes-validations:
                     - rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)"
-                      message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both"
+                      message: "issuerRef and authoritySecretRef are mutually exclusive: set only one"
                     - rule: "!has(self.secrets) || (!has(self.issuerRef) && !has(self.authoritySecretRef))"
-                      message: "with secrets the operator signs nothing: leave issuerRef and authoritySecretRef out"
+                      message: "secrets cannot be combined with issuerRef or authoritySecretRef: remove one of them"
                 auth:
                   type: object
-                  description: "Whether members ask who calls. A client is the user whose name its certificate has: EtcdUsers make users with their certificates. Left out, the operator leaves authentication as it is."
+                  description: Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.
                   required:
                     - enabled
                   properties:
                     enabled:
                       type: boolean
-                      description: Whether every client may do only what the roles of its user allow, which needs tls.mode Required; with false it may do everything.
+                      description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.
                 deletionPolicy:
                   type: string
-                  description: "What becomes of the data when this object is deleted: Retain keeps the members' claims, Delete deletes them, SnapshotThenDelete deletes them after a last backup."
+                  description: What happens to the data when this object is deleted. Retain keeps the members' PVCs, Delete deletes them, and SnapshotThenDelete deletes them after a final backup.
                   enum:
                     - Retain
                     - Delete
@@ -1038,7 +1038,7 @@ spec:
                   default: Retain
                 finalBackup:
                   type: object
-                  description: The last backup that deletionPolicy SnapshotThenDelete takes.
+                  description: The final backup for deletionPolicy SnapshotThenDelete.
                   required:
                     - storeRef
                   properties:
@@ -1050,27 +1050,27 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that it goes to.
+                      description: The EtcdBackupStore that stores the final backup.
                 bootstrap:
                   type: object
-                  description: Where the data of a new cluster come from.
+                  description: The source of a new cluster's data.
                   x-kubernetes-validations:
                     - rule: has(self.restore) || has(self.adopt)
-                      message: write restore to begin with a snapshot, or adopt to go on with the volumes of a deleted cluster
+                      message: set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster
                   properties:
                     adopt:
                       type: string
-                      description: "Go on with the volumes that a deleted EtcdCluster of this name has left: its UID, which is the label kvorum.io/cluster-uid of their claims. Its other objects are taken over too, if they have no owner. With adopt, restore is ignored."
+                      description: Adopts the volumes that a deleted EtcdCluster of the same name left behind. Set it to that cluster's UID, which is in the label kvorum.io/cluster-uid of its PVCs. The cluster's other objects are also adopted if they have no owner. If adopt is set, restore is ignored.
                       minLength: 1
                       maxLength: 63
                     restore:
                       type: object
-                      description: Begin with the data of a snapshot. An EtcdRestore writes this for you.
+                      description: Bootstraps the cluster from a snapshot. An EtcdRestore sets this field for you.
                       required:
                         - storeRef
                         - key
@@ -1083,7 +1083,7 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -1091,19 +1091,19 @@ spec:
                           description: The EtcdBackupStore that holds the snapshot.
                         key:
                           type: string
-                          description: Key of the snapshot in the store, below its prefix, or its path below that of the volume.
+                          description: The snapshot's key, relative to the store's prefix or path.
                           minLength: 1
                           maxLength: 1024
                         sha256:
                           type: string
-                          description: Checksum that the snapshot must have; unchecked when left out.
+                          description: The expected SHA-256 checksum of the snapshot. Not checked if unset.
                           maxLength: 64
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9a-f]{64}$')
-                              message: must be 64 lower-case hex digits, as sha256sum prints
+                              message: must be 64 lower-case hex digits, as printed by sha256sum
                 recovery:
                   type: object
-                  description: Rebuild a cluster that has lost its quorum for good from one member. Writes that this member lacks are lost. The condition RecoveryPossible says what to write.
+                  description: Rebuilds a cluster from one member after a permanent loss of quorum. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.
                   required:
                     - member
                     - quorumLostAt
@@ -1117,7 +1117,7 @@ spec:
                     quorumLostAt:
                       type: string
                       format: date-time
-                      description: A copy of status.quorumLostAt. It ties the request to this outage, so one that is left in a manifest does nothing in the next.
+                      description: The value of status.quorumLostAt. It ties the request to the current outage, so a request left in a manifest has no effect in a later one.
                     storeRef:
                       type: object
                       required:
@@ -1126,83 +1126,83 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that gets a snapshot of every survivor before anything is stopped.
+                      description: The EtcdBackupStore that receives a snapshot of every surviving member before any pod is stopped.
                     attempt:
                       type: integer
                       format: int32
-                      description: Raise it to start over with new snapshots.
+                      description: Increase this number to restart the recovery with new snapshots.
                       default: 1
                 paused:
                   type: boolean
-                  description: Whether the operator leaves the cluster alone. The status is still kept up to date.
+                  description: If true, the operator makes no changes to the cluster. It still updates the status.
                   default: false
               x-kubernetes-validations:
                 - rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))"
-                  message: "server.quotaBackendBytes must be at most half of storage.size, and more than 0: write less, or a larger storage.size"
+                  message: "server.quotaBackendBytes must be greater than 0 and at most half of storage.size: lower the quota, or increase storage.size"
                   fieldPath: .server.quotaBackendBytes
                 - rule: self.deletionPolicy != 'SnapshotThenDelete' || has(self.finalBackup)
-                  message: "deletionPolicy SnapshotThenDelete needs a place for the snapshot: write spec.finalBackup.storeRef.name, or another deletionPolicy"
+                  message: "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name, or choose another deletionPolicy"
                   fieldPath: .deletionPolicy
                 - rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'"
-                  message: "auth.enabled needs tls.mode Required, because the operator logs in by certificate: write that, or auth.enabled: false"
+                  message: "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate: set tls.mode to Required, or auth.enabled to false"
                   fieldPath: .auth
                 - rule: "!has(self.service) || self.service.type == 'ClusterIP' || (has(self.tls) && has(self.tls.mode))"
-                  message: "a Service that is open to the outside needs a word on TLS: write tls.mode Required, or Disabled if everybody who reaches it may read and change everything"
+                  message: "a Service of type NodePort or LoadBalancer requires an explicit tls.mode: set Required, or Disabled to give full access to every client that can reach it"
                   fieldPath: .service
                 - rule: (has(self.bootstrap) && has(self.bootstrap.restore)) == (has(oldSelf.bootstrap) && has(oldSelf.bootstrap.restore)) && (!has(self.bootstrap) || !has(self.bootstrap.restore) || self.bootstrap.restore == oldSelf.bootstrap.restore)
-                  message: "bootstrap.restore cannot change after the cluster was made: write another EtcdCluster or an EtcdRestore"
+                  message: "bootstrap.restore is immutable after the cluster is created: create another EtcdCluster or an EtcdRestore"
                   fieldPath: .bootstrap
-              description: What the cluster should be.
+              description: The desired state of the cluster.
             status:
               type: object
-              description: What the cluster is.
+              description: The observed state of the cluster.
               default:
                 observedGeneration: -1
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status is based on.
                 replicas:
                   type: integer
                   format: int32
-                  description: Number of pods.
+                  description: The number of pods.
                 readyReplicas:
                   type: integer
                   format: int32
-                  description: Number of pods that serve.
+                  description: The number of pods that serve clients.
                 selector:
                   type: string
                   maxLength: 4096
-                  description: Label selector of the pods, for the scale subresource.
+                  description: The label selector of the pods, for the scale subresource.
                 voters:
                   type: integer
                   format: int32
-                  description: Number of members that vote.
+                  description: The number of voting members.
                 learners:
                   type: integer
                   format: int32
-                  description: Number of members that still catch up.
+                  description: The number of learners.
                 volumeSize:
                   type: string
                   maxLength: 32
-                  description: Size that the members' volumes were granted; the smallest one while they differ.
+                  description: The size granted to the members' volumes. If the sizes differ, the smallest.
                 clusterID:
                   type: string
                   maxLength: 4096
-                  description: Id of the cluster, in hex. It changes only with a restore in place.
+                  description: The cluster ID, in hex. Only an in-place restore or a recovery changes it.
                 life:
                   type: string
                   maxLength: 4096
-                  description: What the members' volumes belong to, after a restore in place; before it, the UID of this object.
+                  description: The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.
                 restoring:
                   type: object
-                  description: The restore in place that is under way. It is written down before the pods stop.
+                  description: The in-place restore in progress. The operator records it before it stops the pods.
                   required:
                     - restoreUID
                     - storeRef
@@ -1212,19 +1212,19 @@ spec:
                     restoreUID:
                       type: string
                       maxLength: 4096
-                      description: UID of the EtcdRestore; for a recovery, a name that is used only once.
+                      description: The UID of the EtcdRestore, or a unique name for a recovery.
                     recoveryID:
                       type: string
                       maxLength: 4096
-                      description: Digest of the spec.recovery that asked for it, if one did.
+                      description: For a recovery, the digest of the spec.recovery that requested it.
                     volumes:
                       type: array
-                      description: "In a recovery: the ordinals of the members that did not run. Their volumes are backed up first."
+                      description: For a recovery, the ordinals of the members that were not running. Their volumes are backed up first.
                       maxItems: 32
                       items:
                         type: integer
                         format: int64
-                        description: An ordinal.
+                        description: A pod ordinal.
                       x-kubernetes-list-type: atomic
                     storeRef:
                       type: object
@@ -1234,7 +1234,7 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -1243,34 +1243,34 @@ spec:
                     key:
                       type: string
                       maxLength: 4096
-                      description: Its key in the store.
+                      description: The snapshot's key in the store.
                     sha256:
                       type: string
                       maxLength: 4096
-                      description: Checksum of its bytes.
+                      description: The SHA-256 checksum of the stored snapshot.
                     startedAt:
                       type: string
                       format: date-time
-                      description: When it began.
+                      description: When the restore started.
                     formerClusterID:
                       type: string
                       maxLength: 4096
-                      description: "Id of the cluster that was there before, in hex: it goes on if the restore fails. Missing if another restore has taken its data away already."
+                      description: The previous cluster ID, in hex. That cluster resumes if the restore fails. Absent if another restore has already removed its data.
                     formerLife:
                       type: string
                       maxLength: 4096
-                      description: What the volumes belonged to before, if that was not the UID of this object.
+                      description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
                 highestRevision:
                   type: integer
                   format: int64
-                  description: The highest revision that was ever recorded here. A restore in place begins far above it, whichever disks are lost.
+                  description: The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.
                 quorumLostAt:
                   type: string
                   format: date-time
-                  description: When the quorum was found to be lost. Missing while the cluster serves.
+                  description: When the operator detected the loss of quorum. Absent while the cluster is available.
                 seed:
                   type: object
-                  description: "The pod that was given leave to found the cluster. Written before the leave is sent: it is given once."
+                  description: The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.
                   required:
                     - podUid
                     - grantedAt
@@ -1279,50 +1279,50 @@ spec:
                     podUid:
                       type: string
                       maxLength: 4096
-                      description: UID of the pod.
+                      description: The UID of the pod.
                     grantedAt:
                       type: string
                       format: date-time
-                      description: When the leave was given.
+                      description: When the permit was granted.
                     started:
                       type: boolean
-                      description: Whether it has been seen running.
+                      description: Whether the operator has seen the member running.
                 leader:
                   type: string
                   maxLength: 4096
-                  description: The pod that leads.
+                  description: The pod that is the leader.
                 version:
                   type: string
                   maxLength: 4096
-                  description: Release of Kvorum that all members run; the lowest one while they differ.
+                  description: The Kvorum version that the members run. If the versions differ, the lowest.
                 etcdVersion:
                   type: string
                   maxLength: 4096
-                  description: Release of etcd that the members stand in for; the lowest one while they differ.
+                  description: The etcd version that the members are compatible with. If the versions differ, the lowest.
                 storageVersion:
                   type: string
                   maxLength: 4096
-                  description: Release of etcd that the data need; the highest one among the members that answer.
+                  description: "The etcd storage version of the data: the highest among the members that respond."
                 endpoints:
                   type: object
-                  description: How to reach the cluster.
+                  description: The addresses of the cluster.
                   required:
                     - client
                   properties:
                     client:
                       type: string
                       maxLength: 4096
-                      description: What a client types, for instance after etcdctl --endpoints.
+                      description: The client URL inside the Kubernetes cluster, for example for etcdctl --endpoints.
                     external:
                       type: string
                       maxLength: 4096
-                      description: "What a client outside of the Kubernetes cluster types: the address of the load balancer, or the nodes that members run on with their port. Missing with spec.service.type ClusterIP, and until there is an address."
+                      description: "The client URLs outside the Kubernetes cluster: the load balancer's address, or the members' nodes with the node port. Absent if spec.service.type is ClusterIP or no address is assigned yet."
                 restricted:
                   type: boolean
-                  description: Whether the members stay behind a NetworkPolicy unless spec.access.networkPolicy is None.
+                  description: Whether the operator maintains a NetworkPolicy for the members, unless spec.access.networkPolicy is None.
                 tls:
                   type: object
-                  description: TLS between clients and members.
+                  description: The state of TLS between clients and members.
                   required:
                     - mode
                   properties:
@@ -1332,42 +1332,42 @@ spec:
                         - Disabled
                         - Optional
                         - Required
-                      description: "How clients reach every member now: without TLS as long as one takes none with it, and with TLS alone while one asks for it."
+                      description: "The TLS mode in effect across all members: Disabled while any member does not accept TLS, and Required while any member requires it."
                     plainConnections:
                       type: integer
                       format: int64
-                      description: "With mode Optional: open connections of clients without TLS, which Required would cut off. Missing unless every member has answered."
+                      description: In mode Optional, the number of open plaintext client connections, which mode Required would close. Absent unless every member has responded.
                     notice:
                       type: string
                       maxLength: 4096
-                      description: What an adoption has changed for clients, such as a new CA. It stays until spec.bootstrap.adopt is removed.
+                      description: What an adoption changed for clients, such as a new CA. Shown until spec.bootstrap.adopt is removed.
                     renewalAt:
                       type: string
                       format: date-time
-                      description: When the next of the certificates is renewed, all by itself.
+                      description: When the next automatic certificate renewal is due.
                     expiresAt:
                       type: string
                       format: date-time
-                      description: When the first of them expires if it is not.
+                      description: When the first certificate expires unless it is renewed.
                     authorityChange:
                       type: string
-                      description: "How far a change of authority is. Announcing: not all Secrets trust the new one yet. Introducing: they do, and applications have 90 days to read it. Retiring: it signs, and a former one is still trusted."
+                      description: "The phase of a CA rotation. Announcing: some Secrets do not trust the new CA yet. Introducing: all Secrets trust it, and applications have 90 days to load it. Retiring: the new CA signs certificates, and a previous CA is still trusted."
                       enum:
                         - Announcing
                         - Introducing
                         - Retiring
                 auth:
                   type: object
-                  description: "Authentication, as far as the operator has to know: because of spec.auth, or before TLS is turned off."
+                  description: The state of authentication. The operator checks it if spec.auth is set, and before it disables TLS.
                   required:
                     - enabled
                   properties:
                     enabled:
                       type: boolean
-                      description: Whether it is on.
+                      description: Whether authentication is enabled.
                 operation:
                   type: object
-                  description: The one operation in flight. It is written down before it acts, so that a new operator goes on with it.
+                  description: The operation in progress. The operator records it before acting, so that it can resume after a restart.
                   required:
                     - type
                     - phase
@@ -1377,7 +1377,7 @@ spec:
                   properties:
                     type:
                       type: string
-                      description: What is being done.
+                      description: The type of the operation.
                       enum:
                         - Bootstrap
                         - ScaleUp
@@ -1390,30 +1390,30 @@ spec:
                     phase:
                       type: string
                       maxLength: 4096
-                      description: Its step in hand.
+                      description: The current step of the operation.
                     target:
                       type: string
                       maxLength: 4096
-                      description: The pod that it is about; the cluster's name where it is about all of them.
+                      description: The affected pod, or the cluster's name if the operation affects all pods.
                     memberID:
                       type: string
                       maxLength: 4096
-                      description: The member that it is about, in hex.
+                      description: The ID of the affected member, in hex.
                     podUid:
                       type: string
                       maxLength: 4096
-                      description: UID of the pod that was given leave to join as that member.
+                      description: The UID of the pod that received the permit to join as this member.
                     startedAt:
                       type: string
                       format: date-time
-                      description: When it began.
+                      description: When the operation started.
                     attempt:
                       type: integer
                       format: int32
-                      description: How often this step has been tried, from 1.
+                      description: The number of the current attempt at this step, starting at 1.
                 members:
                   type: array
-                  description: The members, one entry a pod.
+                  description: The members, one entry per pod.
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1428,21 +1428,21 @@ spec:
                       name:
                         type: string
                         maxLength: 4096
-                        description: Name of the pod.
+                        description: The name of the pod.
                       id:
                         type: string
                         maxLength: 4096
-                        description: Id of the member, in hex, as etcdctl prints it.
+                        description: The member ID, in hex, as printed by etcdctl.
                       role:
                         type: string
-                        description: "Its part in the cluster: a Learner receives the data and has no vote yet."
+                        description: The member's role. A Learner receives data but does not vote.
                         enum:
                           - Leader
                           - Follower
                           - Learner
                       phase:
                         type: string
-                        description: "Missing: a member without a pod. Unreachable: does not answer. Waiting: for leave to start. Running."
+                        description: "Missing: the member has no pod. Unreachable: the pod does not respond. Waiting: the pod is waiting for a permit to start. Running: the member has started."
                         enum:
                           - Missing
                           - Unreachable
@@ -1450,46 +1450,46 @@ spec:
                           - Running
                       healthy:
                         type: boolean
-                        description: Whether it answers a linearizable read.
+                        description: Whether the member serves a linearizable read.
                       version:
                         type: string
                         maxLength: 4096
-                        description: Release of Kvorum that it runs.
+                        description: The Kvorum version that the member runs.
                       dbSizeBytes:
                         type: integer
                         format: int64
-                        description: Size of its data.
+                        description: The size of the member's database in bytes.
                       dbSizeInUseBytes:
                         type: integer
                         format: int64
-                        description: Size of its data without what a defragmentation would free.
+                        description: The size of the member's database in bytes, excluding space that defragmentation would free.
                       revision:
                         type: integer
                         format: int64
-                        description: Its revision. Without a quorum, the last one that was recorded stays.
+                        description: The member's revision. Without a quorum, this is the last recorded value.
                       lastContactTime:
                         type: string
                         format: date-time
-                        description: When it was found to have lost contact with the quorum. Missing while it is healthy.
+                        description: When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.
                       raftTerm:
                         type: integer
                         format: int64
-                        description: Its raft term.
+                        description: The member's Raft term.
                       raftIndex:
                         type: integer
                         format: int64
-                        description: The last entry of its log that is committed.
+                        description: The index of the last committed entry in the member's Raft log.
                       message:
                         type: string
                         maxLength: 4096
-                        description: What is the matter with it, or what it waits for.
+                        description: Why the member is unhealthy, or what it is waiting for.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when its phase is what it is.
+                        description: When the phase last changed.
                 lastBackup:
                   type: object
-                  description: The newest backup that succeeded.
+                  description: The most recent successful backup.
                   required:
                     - name
                     - revision
@@ -1498,18 +1498,18 @@ spec:
                     name:
                       type: string
                       maxLength: 4096
-                      description: Name of the EtcdBackup.
+                      description: The name of the EtcdBackup.
                     revision:
                       type: integer
                       format: int64
-                      description: Revision that it holds.
+                      description: The revision of the snapshot.
                     time:
                       type: string
                       format: date-time
-                      description: When it was complete.
+                      description: When the backup completed.
                 conditions:
                   type: array
-                  description: What holds at the moment, one entry a type, each with its reason and since when.
+                  description: The latest observations of the object's state, one per condition type.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1525,11 +1525,11 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: What the condition is about, in CamelCase.
+                        description: The type of the condition, in CamelCase.
                         maxLength: 316
                       status:
                         type: string
-                        description: "Whether it holds: True, False or Unknown."
+                        description: "The status of the condition: True, False or Unknown."
                         enum:
                           - "True"
                           - "False"
@@ -1537,33 +1537,33 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation that was looked at; an older one means that this condition is out of date.
+                        description: The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when the status is what it is.
+                        description: When the status last changed.
                       reason:
                         type: string
-                        description: Why, in one CamelCase word, for programs.
+                        description: A machine-readable reason for the status, in CamelCase.
                         maxLength: 128
                       message:
                         type: string
-                        description: "Why, in a sentence, for people: what is waited for."
+                        description: A human-readable explanation of the status.
                         maxLength: 4096
               x-kubernetes-validations:
                 - rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID))"
-                  message: "clusterID changes only when a restore in place begins: the cluster's data belong to it"
+                  message: clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data
                   fieldPath: .clusterID
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-              message: "the name of an EtcdCluster must have at most 52 characters, lower-case letters, digits and '-', and begin with a letter: its pods and Services are named after it, such as NAME-0 and NAME-client"
+              message: "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter: the names of its pods and Services are derived from it, such as NAME-0 and NAME-client"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
-              message: "a new EtcdCluster cannot be named default or kubernetes, as objects of Kubernetes itself are: choose another name, or write spec.bootstrap.adopt to bring a deleted one back"
+              message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
             - rule: self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))
-              message: "storage.size must not be less than the volumes have, because they cannot shrink: write status.volumeSize or more, or restore a backup into a smaller cluster"
+              message: "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or restore a backup into a smaller cluster"
               fieldPath: .spec.storage.size
             - rule: "!(has(self.spec.server.compatibility) && self.spec.server.compatibility == 'v3.6') || (has(oldSelf.spec.server.compatibility) && oldSelf.spec.server.compatibility == 'v3.6') || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'"
-              message: "the data are of 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0"
+              message: "the storage version is 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0"
               fieldPath: .spec.server.compatibility
       subresources:
         status: {}
@@ -1575,31 +1575,31 @@ spec:
         - name: Replicas
           type: integer
           jsonPath: .spec.replicas
-          description: Members wanted.
+          description: The desired number of members.
         - name: Ready
           type: integer
           jsonPath: .status.readyReplicas
-          description: Members that serve.
+          description: The number of members that serve clients.
         - name: Leader
           type: string
           jsonPath: .status.leader
-          description: The pod that leads.
+          description: The pod that is the leader.
         - name: Version
           type: string
           jsonPath: .status.version
-          description: Release of Kvorum.
+          description: The Kvorum version.
         - name: Available
           type: string
           jsonPath: .status.conditions[?(@.type=="Available")].status
-          description: A linearizable read and a write succeed.
+          description: The cluster serves linearizable reads and writes.
         - name: Degraded
           type: string
           jsonPath: .status.conditions[?(@.type=="Degraded")].status
-          description: A member is not what it should be, or something needs a person.
+          description: A member is unhealthy, or the cluster needs manual intervention.
         - name: Operation
           type: string
           jsonPath: .status.operation.type
-          description: What is being done.
+          description: The operation in progress.
         - name: LastBackup
           type: date
           jsonPath: .status.lastBackup.time
@@ -1607,15 +1607,15 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time since it was made.
+          description: Time since the object was created.
         - name: Endpoint
           type: string
           jsonPath: .status.endpoints.client
-          description: What a client types.
+          description: The client URL.
           priority: 1
         - name: Message
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].message
-          description: What the cluster waits for, or that it serves.
+          description: The message of the Ready condition.
           priority: 1
 {{- end }}

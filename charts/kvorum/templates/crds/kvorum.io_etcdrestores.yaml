@@ -23,7 +23,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A restore of a snapshot into a new cluster.
+          description: EtcdRestore restores a snapshot into a new or an existing cluster.
           required:
             - spec
           properties:
@@ -37,14 +37,14 @@ spec:
               type: object
             spec:
               type: object
-              description: What to restore, and into which new cluster. It cannot change.
+              description: The data to restore and the target cluster. Immutable.
               required:
                 - source
                 - clusterName
               properties:
                 source:
                   type: object
-                  description: "What to restore: a backup, any snapshot in a store, also one that etcd made, or the newest backup of a cluster in a store."
+                  description: "The data to restore: an EtcdBackup, a snapshot in a store (including one taken by etcd), or a cluster's latest backup in a store."
                   properties:
                     backupRef:
                       type: object
@@ -54,7 +54,7 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -62,7 +62,7 @@ spec:
                       description: The EtcdBackup to restore.
                     snapshot:
                       type: object
-                      description: A snapshot by its place.
+                      description: A snapshot, identified by its store and key.
                       required:
                         - storeRef
                         - key
@@ -75,20 +75,20 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: The EtcdBackupStore that holds it.
+                          description: The EtcdBackupStore that holds the snapshot.
                         key:
                           type: string
-                          description: Its key in the store, below its prefix, or its path below that of the volume.
+                          description: The snapshot's key, relative to the store's prefix or path.
                           minLength: 1
                           maxLength: 1024
                     latest:
                       type: object
-                      description: The newest backup of a cluster in a store, also of one that another Kubernetes had. The status says which one it is.
+                      description: The latest backup of a cluster in a store, even if it was taken in another Kubernetes cluster. status.source shows which backup was chosen.
                       required:
                         - storeRef
                       properties:
@@ -100,7 +100,7 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
@@ -108,29 +108,29 @@ spec:
                           description: The EtcdBackupStore that holds the backups.
                         clusterName:
                           type: string
-                          description: Name that the cluster had; spec.clusterName when left out.
+                          description: The name of the cluster that was backed up. Defaults to spec.clusterName.
                           maxLength: 253
                         namespace:
                           type: string
-                          description: Namespace that the cluster was in; this one when left out.
+                          description: The namespace of the cluster that was backed up. Defaults to this object's namespace.
                           maxLength: 63
                         clusterUID:
                           type: string
-                          description: UID of the EtcdCluster, where several had that name one after the other. The one that was backed up last when left out.
+                          description: The UID of the EtcdCluster, if several clusters have had the same name. Defaults to the one that was backed up last.
                           maxLength: 64
                   x-kubernetes-validations:
                     - rule: "(has(self.backupRef) ? 1 : 0) + (has(self.snapshot) ? 1 : 0) + (has(self.latest) ? 1 : 0) == 1"
-                      message: "a restore has one source: write source.backupRef, source.snapshot or source.latest"
+                      message: set exactly one of source.backupRef, source.snapshot and source.latest
                 clusterName:
                   type: string
-                  description: Name of the EtcdCluster to make. There must be none of that name, unless inPlace is set.
+                  description: The name of the target EtcdCluster. It must not exist yet, unless inPlace is true.
                   maxLength: 253
                   x-kubernetes-validations:
                     - rule: self.size() <= 52 && self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-                      message: "clusterName must be a name for an EtcdCluster: at most 52 lower-case letters, digits and '-', beginning with a letter"
+                      message: "clusterName must be a valid EtcdCluster name: at most 52 lower-case letters, digits and '-', starting with a letter"
                 inPlace:
                   type: boolean
-                  description: Whether an EtcdCluster that there is gets these data instead of its own. It keeps its name, Services and spec, and does not serve meanwhile; template is not used.
+                  description: Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.
                   default: false
                 template:
                   type: object
@@ -138,42 +138,42 @@ spec:
                     replicas:
                       type: integer
                       format: int32
-                      description: "Number of members, 0 to 7. 0 hibernates the cluster: no pods run, data and identity are kept."
+                      description: "The number of members, 0 to 7. 0 hibernates the cluster: no pods run, and the data and the cluster ID are kept."
                       default: 3
                       x-kubernetes-validations:
                         - rule: self >= 0 && self <= 7
-                          message: "replicas must be 0 to 7: write 1, 3 or 5, or 0 to hibernate the cluster with its data kept"
+                          message: "replicas must be 0 to 7: use 1, 3 or 5, or 0 to hibernate the cluster and keep its data"
                     version:
                       type: string
-                      description: Release of Kvorum that the members run, which is the image's tag. The operator's own when left out.
+                      description: The Kvorum version that the members run, used as the image tag. Defaults to the operator's version.
                       maxLength: 64
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$')
-                          message: must be a release of Kvorum such as 0.2.0; leave it out to run the operator's own
+                          message: must be a Kvorum version such as 0.2.0; omit it to use the operator's version
                     image:
                       type: object
-                      description: Image of the members; the operator's own when left out.
+                      description: The members' container image. Defaults to the operator's image.
                       default:
                         pullPolicy: IfNotPresent
                       properties:
                         repository:
                           type: string
-                          description: Repository without tag, such as registry.example.com/kvorum. The operator's own when left out.
+                          description: The image repository without a tag, such as registry.example.com/kvorum. Defaults to the operator's repository.
                           minLength: 1
                           maxLength: 255
                           x-kubernetes-validations:
                             - rule: "!self.contains('@') && self.matches('^[a-zA-Z0-9.-]+(:[0-9]+)?(/[a-z0-9._-]+)*$') && !self.matches('^[^/]*:[0-9]+$')"
-                              message: "must be a repository alone: write the tag as spec.version and the digest as spec.image.digest"
+                              message: "must be a repository without a tag or digest: set the tag in spec.version and the digest in spec.image.digest"
                         digest:
                           type: string
-                          description: "Exact image, whatever the tag says: sha256: and 64 hex digits."
+                          description: "The image digest: sha256: followed by 64 hex digits. Takes precedence over the tag."
                           maxLength: 71
                           x-kubernetes-validations:
                             - rule: self.matches('^sha256:[0-9a-f]{64}$')
-                              message: "must be sha256: and 64 lower-case hex digits, as `docker images --digests` prints it"
+                              message: "must be sha256: followed by 64 lower-case hex digits, as printed by `docker images --digests`"
                         pullPolicy:
                           type: string
-                          description: When a node pulls the image.
+                          description: The image pull policy.
                           enum:
                             - IfNotPresent
                             - Always
@@ -181,7 +181,7 @@ spec:
                           default: IfNotPresent
                         pullSecrets:
                           type: array
-                          description: Secrets with which the image is pulled.
+                          description: The Secrets used to pull the image.
                           maxItems: 8
                           x-kubernetes-list-type: map
                           x-kubernetes-list-map-keys:
@@ -193,12 +193,12 @@ spec:
                             properties:
                               name:
                                 type: string
-                                description: Name of the Secret.
+                                description: The name of the Secret.
                                 minLength: 1
                                 maxLength: 253
                     storage:
                       type: object
-                      description: The volume of each member.
+                      description: The persistent volume of each member.
                       default:
                         size: 10Gi
                       properties:
@@ -207,27 +207,27 @@ spec:
                           maxLength: 32
                           x-kubernetes-validations:
                             - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
-                              message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the log alone takes 128Mi"
-                          description: "Size of the volume. It may grow later, if the StorageClass lets it. Volumes never shrink: less than they have is refused."
+                              message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the WAL alone needs 128Mi"
+                          description: The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size is rejected.
                           default: 10Gi
                         storageClassName:
                           type: string
-                          description: StorageClass of the volumes; the default class when left out.
+                          description: The StorageClass of the volumes. Defaults to the default StorageClass.
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "(has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
-                          message: "storage.storageClassName cannot change: write the former one, or restore a backup into a cluster with another class"
+                          message: "storage.storageClassName is immutable: revert the change, or restore a backup into a new cluster with the other class"
                           fieldPath: .storageClassName
                     server:
                       type: object
-                      description: How the server runs.
+                      description: Server settings.
                       default:
                         heartbeatInterval: 100ms
                         electionTimeout: 1s
                       properties:
                         compatibility:
                           type: string
-                          description: The release of etcd that members stand in for. When left out, a new cluster gets 3.7 and an existing one stays as it is.
+                          description: The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.
                           enum:
                             - v3.6
                             - v3.7
@@ -237,23 +237,23 @@ spec:
                           x-kubernetes-validations:
                             - rule: isQuantity(string(self))
                               message: must be a quantity such as 500m, 2, 512Mi or 10Gi
-                          description: "Size of the data at which writes are refused, at most half of storage.size: a member that catches up holds the old data and the new for a while. Half of storage.size, and at most 8Gi, when left out."
+                          description: The database size at which the cluster rejects writes. It must be at most half of storage.size, because a member that installs a snapshot briefly holds two copies of the data. Defaults to half of storage.size, up to 8Gi.
                         autoCompaction:
                           type: object
-                          description: What history to keep. Without it all history is kept until a client compacts (kube-apiserver does).
+                          description: Automatic compaction of the key history. If unset, all history is kept until a client compacts it, as kube-apiserver does.
                           required:
                             - retention
                           properties:
                             mode:
                               type: string
-                              description: Whether history is measured as a time or as a number of revisions.
+                              description: Whether retention is a duration (Periodic) or a number of revisions (Revision).
                               enum:
                                 - Periodic
                                 - Revision
                               default: Periodic
                             retention:
                               type: string
-                              description: "What to keep: a duration such as 1h with mode Periodic, a number of revisions with mode Revision."
+                              description: "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision."
                               maxLength: 32
                           x-kubernetes-validations:
                             - rule: self.mode != 'Periodic' || self.retention.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
@@ -265,17 +265,17 @@ spec:
                         snapshotCount:
                           type: integer
                           format: int64
-                          description: Applied entries after which the log is covered by a new snapshot; 10000 when left out.
+                          description: The number of applied entries that triggers a Raft snapshot. Defaults to 10000.
                           x-kubernetes-validations:
                             - rule: self >= 100 && self <= 10000000
-                              message: snapshotCount must be 100 to 10000000; 10000 suits most
+                              message: snapshotCount must be 100 to 10000000; 10000 suits most clusters
                         heartbeatInterval:
                           type: string
                           maxLength: 32
                           x-kubernetes-validations:
                             - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                               message: must be a duration such as 100ms, 30s, 5m or 720h
-                          description: "Time between two heartbeats of the leader: about one round trip between members."
+                          description: The interval between the leader's heartbeats. Use about one round-trip time between members.
                           default: 100ms
                         electionTimeout:
                           type: string
@@ -283,11 +283,11 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                               message: must be a duration such as 100ms, 30s, 5m or 720h
-                          description: "Time without a leader before an election: ten round trips between members, at most 50s."
+                          description: How long a follower waits for the leader before it starts an election. Use about ten round-trip times, and at most 50s.
                           default: 1s
                         extraArgs:
                           type: array
-                          description: More flags for the server, for those that have no field here. See the reference of the server's flags.
+                          description: Additional server flags that have no field in this spec. See docs/server/flags.md.
                           maxItems: 32
                           x-kubernetes-list-type: map
                           x-kubernetes-list-map-keys:
@@ -300,34 +300,34 @@ spec:
                             properties:
                               name:
                                 type: string
-                                description: Name of the flag without dashes, such as max-txn-ops.
+                                description: The flag name without leading dashes, such as max-txn-ops.
                                 maxLength: 64
                                 x-kubernetes-validations:
                                   - rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
-                                    message: must be the name of a flag without leading dashes and without its value, such as max-txn-ops
+                                    message: must be a flag name without leading dashes or a value, such as max-txn-ops
                               value:
                                 type: string
-                                description: Value of the flag, such as 256 or true.
+                                description: The flag value, such as 256 or true.
                                 maxLength: 1024
                             x-kubernetes-validations:
                               - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'})"
-                                message: "this flag has a field of its own in spec.server: write that instead"
-                                messageExpression: "'--' + self.name + ' has a field of its own: write ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'}[self.name] + ' instead'"
+                                message: "this flag has its own field in spec.server: set that field instead"
+                                messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention'}[self.name] + ' instead'"
                                 fieldPath: .name
                               - rule: "!(self.name in ['name', 'data-dir', 'wal-dir', 'config-file', 'listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls', 'initial-advertise-peer-urls', 'advertise-client-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'strict-reconfig-check', 'max-learners', 'force-new-cluster', 'unsafe-no-fsync', 'cert-file', 'key-file', 'trusted-ca-file', 'auto-tls', 'self-signed-cert-validity']) && !self.name.startsWith('discovery') && !self.name.startsWith('peer-') && !self.name.startsWith('client-') && !self.name.startsWith('tls-') && !self.name.startsWith('force-new-cluster-')"
-                                message: "the operator sets this flag itself: leave it out"
-                                messageExpression: "'--' + self.name + ' is set by the operator alone: leave it out'"
+                                message: "this flag is managed by the operator: remove it"
+                                messageExpression: "'--' + self.name + ' is managed by the operator: remove it'"
                                 fieldPath: .name
                       x-kubernetes-validations:
                         - rule: "!self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || (duration(self.heartbeatInterval) >= duration('10ms') && duration(self.heartbeatInterval) <= duration('5s'))"
-                          message: "heartbeatInterval must be 10ms to 5s: write about one round trip between members, such as 100ms"
+                          message: "heartbeatInterval must be 10ms to 5s: use about one round-trip time between members, such as 100ms"
                           fieldPath: .heartbeatInterval
                         - rule: "!self.heartbeatInterval.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || !self.electionTimeout.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') || (duration(self.electionTimeout) >= duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) + duration(self.heartbeatInterval) && duration(self.electionTimeout) <= duration('50s'))"
-                          message: "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: write 10 times heartbeatInterval"
+                          message: "electionTimeout must be at least 5 times heartbeatInterval and at most 50s: use 10 times heartbeatInterval"
                           fieldPath: .electionTimeout
                     resources:
                       type: object
-                      description: What the container of a member asks for and may use at most.
+                      description: Resource requests and limits of each member's container.
                       properties:
                         requests:
                           type: object
@@ -342,7 +342,7 @@ spec:
                               message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
                             - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                               message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
-                          description: "What a node must have free, such as cpu: 500m and memory: 1Gi."
+                          description: "Resource requests, such as cpu: 500m and memory: 1Gi."
                         limits:
                           type: object
                           maxProperties: 16
@@ -356,16 +356,16 @@ spec:
                               message: cpu must be a quantity such as 500m, 2, 512Mi or 10Gi
                             - rule: "!('memory' in self) || isQuantity(string(self['memory']))"
                               message: memory must be a quantity such as 500m, 2, 512Mi or 10Gi
-                          description: What it may use at most. Too little memory ends the process.
+                          description: Resource limits. A member that exceeds its memory limit is killed.
                     scheduling:
                       type: object
-                      description: Where the pods run.
+                      description: Scheduling constraints for the pods.
                       default:
                         podAntiAffinity: Preferred
                       properties:
                         podAntiAffinity:
                           type: string
-                          description: "Whether two members may share a node: Preferred avoids it, Required leaves a pod pending instead, None does not care."
+                          description: Anti-affinity between members. Preferred avoids placing two members on one node. Required leaves a pod pending instead. None sets no anti-affinity.
                           enum:
                             - Preferred
                             - Required
@@ -373,7 +373,7 @@ spec:
                           default: Preferred
                         topologySpread:
                           type: array
-                          description: How members spread over groups of nodes. Over zones, as far as possible, when left out; [] for not at all.
+                          description: How members are spread across topology domains. Defaults to a best-effort spread across zones. [] disables spreading.
                           maxItems: 8
                           x-kubernetes-list-type: map
                           x-kubernetes-list-map-keys:
@@ -385,19 +385,19 @@ spec:
                             properties:
                               topologyKey:
                                 type: string
-                                description: Label of nodes whose values are the places to spread over, such as topology.kubernetes.io/zone.
+                                description: The node label whose values are the topology domains, such as topology.kubernetes.io/zone.
                                 minLength: 1
                                 maxLength: 317
                               maxSkew:
                                 type: integer
                                 format: int32
-                                description: How many members more one place may hold than another.
+                                description: The maximum difference between the numbers of members in two domains.
                                 default: 1
                                 minimum: 1
                                 maximum: 7
                               whenUnsatisfiable:
                                 type: string
-                                description: "What to do with a pod that would break this: run it anyway, or leave it pending."
+                                description: "What to do with a pod that would violate the constraint: schedule it anyway, or leave it pending."
                                 enum:
                                   - ScheduleAnyway
                                   - DoNotSchedule
@@ -465,7 +465,7 @@ spec:
                                                 maxLength: 253
                                           x-kubernetes-validations:
                                             - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                              message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                              message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                         description: Requirements on the node's labels.
                                       matchFields:
                                         type: array
@@ -502,7 +502,7 @@ spec:
                                                 maxLength: 253
                                           x-kubernetes-validations:
                                             - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                              message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                              message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                         description: Requirements on the node's fields.
                             preferredDuringSchedulingIgnoredDuringExecution:
                               type: array
@@ -518,7 +518,7 @@ spec:
                                   weight:
                                     type: integer
                                     format: int32
-                                    description: Weight of the term.
+                                    description: The weight of the term.
                                     minimum: 1
                                     maximum: 100
                                   preference:
@@ -560,7 +560,7 @@ spec:
                                                 maxLength: 253
                                           x-kubernetes-validations:
                                             - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                              message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                              message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                         description: Requirements on the node's labels.
                                       matchFields:
                                         type: array
@@ -597,11 +597,11 @@ spec:
                                                 maxLength: 253
                                           x-kubernetes-validations:
                                             - rule: "self.operator in ['In', 'NotIn'] ? has(self.values) && size(self.values) > 0 : (has(self.values) ? size(self.values) : 0) == (self.operator in ['Gt', 'Lt'] ? 1 : 0)"
-                                              message: write one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
+                                              message: set one or more values for In and NotIn, one for Gt and Lt, and none for Exists and DoesNotExist
                                         description: Requirements on the node's fields.
                         tolerations:
                           type: array
-                          description: Taints of nodes that the pods tolerate.
+                          description: The pods' tolerations.
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                           items:
@@ -609,7 +609,7 @@ spec:
                             properties:
                               key:
                                 type: string
-                                description: Key of the taint; empty with operator Exists tolerates all.
+                                description: The taint key. An empty key with operator Exists tolerates all taints.
                                 maxLength: 317
                               operator:
                                 type: string
@@ -620,10 +620,10 @@ spec:
                               value:
                                 type: string
                                 maxLength: 63
-                                description: Value of the taint, with operator Equal.
+                                description: The taint value, for operator Equal.
                               effect:
                                 type: string
-                                description: Effect of the taint; all when left out.
+                                description: The taint effect to tolerate. Defaults to all effects.
                                 enum:
                                   - NoSchedule
                                   - PreferNoSchedule
@@ -631,18 +631,18 @@ spec:
                               tolerationSeconds:
                                 type: integer
                                 format: int64
-                                description: How long a NoExecute taint is tolerated; for ever when left out.
+                                description: How many seconds a NoExecute taint is tolerated. If unset, it is tolerated forever.
                         priorityClassName:
                           type: string
-                          description: PriorityClass of the pods.
+                          description: The pods' PriorityClass.
                           maxLength: 253
                     podMetadata:
                       type: object
-                      description: Labels and annotations of the members' pods and of the pods of the cluster's Jobs. A change restarts the members one at a time. The operator's own labels win, and keys that begin with kvorum.io/ are ignored.
+                      description: Labels and annotations for the members' pods and the pods of the cluster's Jobs. A change triggers a rolling restart. The operator's own labels take precedence, and keys that start with kvorum.io/ are ignored.
                       properties:
                         labels:
                           type: object
-                          description: Additional labels of the pods.
+                          description: Additional pod labels.
                           maxProperties: 32
                           additionalProperties:
                             type: string
@@ -650,39 +650,39 @@ spec:
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                         annotations:
                           type: object
-                          description: Additional annotations of the pods.
+                          description: Additional pod annotations.
                           maxProperties: 64
                           additionalProperties:
                             type: string
                             maxLength: 4096
                     disruption:
                       type: object
-                      description: What may interrupt members on purpose, such as the drain of a node.
+                      description: Limits on voluntary disruptions, such as node drains.
                       default:
                         podDisruptionBudget: Auto
                         unhealthyPodEvictionPolicy: AlwaysAllow
                       properties:
                         podDisruptionBudget:
                           type: string
-                          description: Auto allows evictions only while more than half of three voters or more stay; one of two members, and a lone one, may always be evicted, or its node could never be drained. None makes no budget.
+                          description: Auto creates a PodDisruptionBudget. With three or more voters, it allows an eviction only if a majority remains. With one or two members, it always allows one eviction, so that nodes can be drained. None creates no budget.
                           enum:
                             - Auto
                             - None
                           default: Auto
                         unhealthyPodEvictionPolicy:
                           type: string
-                          description: Whether a pod that is not ready may be evicted even while the budget is used up.
+                          description: Whether a pod that is not ready may be evicted even if the budget allows no disruption.
                           enum:
                             - AlwaysAllow
                             - IfHealthyBudget
                           default: AlwaysAllow
                     service:
                       type: object
-                      description: The Service NAME-client, by which clients reach the members that serve.
+                      description: The Service NAME-client, which routes clients to the members that are serving.
                       properties:
                         type:
                           type: string
-                          description: "ClusterIP: from within the Kubernetes cluster. NodePort: on a port of every node, too. LoadBalancer: at an address of its own, too, which the cloud or a program such as MetalLB gives. status.endpoints.external says where; the members' certificate names it."
+                          description: The Service type. ClusterIP is reachable inside the Kubernetes cluster. NodePort adds a port on every node. LoadBalancer adds an address from the cloud provider or a controller such as MetalLB. The external address appears in status.endpoints.external and in the members' certificate.
                           enum:
                             - ClusterIP
                             - NodePort
@@ -690,14 +690,14 @@ spec:
                           default: ClusterIP
                         annotations:
                           type: object
-                          description: Annotations of the Service, for whoever makes its load balancer or its DNS name.
+                          description: Annotations for the Service, for example to configure a load balancer or a DNS controller.
                           maxProperties: 64
                           additionalProperties:
                             type: string
                             maxLength: 4096
                         labels:
                           type: object
-                          description: Labels of the Service beside those that the operator gives it.
+                          description: Additional labels for the Service.
                           maxProperties: 32
                           additionalProperties:
                             type: string
@@ -705,23 +705,23 @@ spec:
                         nodePort:
                           type: integer
                           format: int32
-                          description: The port of the nodes; Kubernetes takes a free one when left out.
+                          description: The node port. If unset, Kubernetes allocates one.
                           minimum: 1
                           maximum: 65535
                         externalTrafficPolicy:
                           type: string
-                          description: "Cluster: every node leads to every member. Local: only to those on itself, which see the client's own address. Cluster when left out."
+                          description: "Cluster (the default): every node forwards to every member. Local: a node forwards only to its own members, which see the client's source address."
                           enum:
                             - Cluster
                             - Local
                         loadBalancerClass:
                           type: string
-                          description: Who makes the load balancer, where several programs can; the default one when left out.
+                          description: The load balancer implementation. If unset, the default implementation is used.
                           minLength: 1
                           maxLength: 317
                         loadBalancerSourceRanges:
                           type: array
-                          description: Addresses that the load balancer takes clients from, such as 192.0.2.0/24; all when left out.
+                          description: The client address ranges that the load balancer accepts, such as 192.0.2.0/24. Defaults to all addresses.
                           maxItems: 64
                           x-kubernetes-list-type: set
                           items:
@@ -730,28 +730,28 @@ spec:
                             maxLength: 64
                       x-kubernetes-validations:
                         - rule: self.type == 'LoadBalancer' || (!has(self.loadBalancerClass) && !has(self.loadBalancerSourceRanges))
-                          message: loadBalancerClass and loadBalancerSourceRanges need type LoadBalancer
+                          message: loadBalancerClass and loadBalancerSourceRanges require type LoadBalancer
                           fieldPath: .type
                         - rule: self.type != 'ClusterIP' || (!has(self.nodePort) && !has(self.externalTrafficPolicy))
-                          message: nodePort and externalTrafficPolicy need type NodePort or LoadBalancer
+                          message: nodePort and externalTrafficPolicy require type NodePort or LoadBalancer
                           fieldPath: .type
                         - rule: "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) ? has(oldSelf.loadBalancerClass) && self.loadBalancerClass == oldSelf.loadBalancerClass : !has(oldSelf.loadBalancerClass))"
-                          message: "loadBalancerClass cannot change while there is a load balancer: write type ClusterIP first"
+                          message: "loadBalancerClass is immutable while type is LoadBalancer: set type to ClusterIP first"
                           fieldPath: .loadBalancerClass
                     access:
                       type: object
-                      description: Who may reach the members over the network. It takes a network plugin that enforces NetworkPolicies, as most do.
+                      description: Network access to the members. Requires a network plugin that enforces NetworkPolicies.
                       properties:
                         networkPolicy:
                           type: string
-                          description: "Auto makes a NetworkPolicy: peers reach only each other, clients are those named below. Clusters that were made before there was this field get one as soon as clients are named. None leaves the ports open to every pod."
+                          description: Auto creates a NetworkPolicy that limits the peer port to the members and the client port to the sources in clients. An existing cluster without a policy gets one when clients is set. None leaves the ports open to every pod.
                           enum:
                             - Auto
                             - None
                           default: Auto
                         clients:
                           type: array
-                          description: "Who may reach the client port, beside the operator and its Jobs: peers as a NetworkPolicy names them. All pods of the cluster's own namespace when left out; [] for nobody."
+                          description: NetworkPolicy peers that may connect to the client port, in addition to the operator and its Jobs. Defaults to all pods in the cluster's namespace. [] allows no other clients.
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                           items:
@@ -763,14 +763,14 @@ spec:
                                 properties:
                                   matchLabels:
                                     type: object
-                                    description: Labels with their values, all of which must be there.
+                                    description: Labels that must all be present with these values.
                                     maxProperties: 16
                                     additionalProperties:
                                       type: string
                                       maxLength: 63
                                   matchExpressions:
                                     type: array
-                                    description: Conditions on labels, all of which must hold.
+                                    description: Label requirements that must all be met.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -783,10 +783,10 @@ spec:
                                           type: string
                                           minLength: 1
                                           maxLength: 317
-                                          description: Key of the label.
+                                          description: The label key.
                                         operator:
                                           type: string
-                                          description: What is asked of it.
+                                          description: How the label is compared with the values.
                                           enum:
                                             - In
                                             - NotIn
@@ -794,27 +794,27 @@ spec:
                                             - DoesNotExist
                                         values:
                                           type: array
-                                          description: Its values, with In and NotIn.
+                                          description: The values for the operators In and NotIn.
                                           maxItems: 32
                                           x-kubernetes-list-type: atomic
                                           items:
                                             type: string
                                             maxLength: 63
-                                description: Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.
+                                description: Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.
                               podSelector:
                                 type: object
                                 x-kubernetes-map-type: atomic
                                 properties:
                                   matchLabels:
                                     type: object
-                                    description: Labels with their values, all of which must be there.
+                                    description: Labels that must all be present with these values.
                                     maxProperties: 16
                                     additionalProperties:
                                       type: string
                                       maxLength: 63
                                   matchExpressions:
                                     type: array
-                                    description: Conditions on labels, all of which must hold.
+                                    description: Label requirements that must all be met.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -827,10 +827,10 @@ spec:
                                           type: string
                                           minLength: 1
                                           maxLength: 317
-                                          description: Key of the label.
+                                          description: The label key.
                                         operator:
                                           type: string
-                                          description: What is asked of it.
+                                          description: How the label is compared with the values.
                                           enum:
                                             - In
                                             - NotIn
@@ -838,27 +838,27 @@ spec:
                                             - DoesNotExist
                                         values:
                                           type: array
-                                          description: Its values, with In and NotIn.
+                                          description: The values for the operators In and NotIn.
                                           maxItems: 32
                                           x-kubernetes-list-type: atomic
                                           items:
                                             type: string
                                             maxLength: 63
-                                description: Pods with these labels; all when left out, or {}.
+                                description: Selects pods by label. Selects all pods if unset or {}.
                               ipBlock:
                                 type: object
-                                description: Addresses outside of the Kubernetes cluster.
+                                description: An IP address range outside the Kubernetes cluster.
                                 required:
                                   - cidr
                                 properties:
                                   cidr:
                                     type: string
-                                    description: Such as 192.0.2.0/24 or 2001:db8::/64.
+                                    description: The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.
                                     minLength: 1
                                     maxLength: 64
                                   except:
                                     type: array
-                                    description: Blocks within it that are left out.
+                                    description: Ranges to exclude from cidr.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -867,10 +867,10 @@ spec:
                                       maxLength: 64
                             x-kubernetes-validations:
                               - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
-                                message: write podSelector, namespaceSelector or both, or an ipBlock alone
+                                message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
                         metrics:
                           type: array
-                          description: Who may reach the port for metrics, where there is a NetworkPolicy. When left out, the namespace monitoring and those with the label kvorum.io/monitoring=true, but an older policy that lets in everybody stays so; [] for nobody.
+                          description: NetworkPolicy peers that may connect to the metrics port, if the cluster has a NetworkPolicy. Defaults to the namespace monitoring and to namespaces labeled kvorum.io/monitoring=true. If unset, an existing policy that allows all sources stays open. [] allows none.
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                           items:
@@ -882,14 +882,14 @@ spec:
                                 properties:
                                   matchLabels:
                                     type: object
-                                    description: Labels with their values, all of which must be there.
+                                    description: Labels that must all be present with these values.
                                     maxProperties: 16
                                     additionalProperties:
                                       type: string
                                       maxLength: 63
                                   matchExpressions:
                                     type: array
-                                    description: Conditions on labels, all of which must hold.
+                                    description: Label requirements that must all be met.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -902,10 +902,10 @@ spec:
                                           type: string
                                           minLength: 1
                                           maxLength: 317
-                                          description: Key of the label.
+                                          description: The label key.
                                         operator:
                                           type: string
-                                          description: What is asked of it.
+                                          description: How the label is compared with the values.
                                           enum:
                                             - In
                                             - NotIn
@@ -913,27 +913,27 @@ spec:
                                             - DoesNotExist
                                         values:
                                           type: array
-                                          description: Its values, with In and NotIn.
+                                          description: The values for the operators In and NotIn.
                                           maxItems: 32
                                           x-kubernetes-list-type: atomic
                                           items:
                                             type: string
                                             maxLength: 63
-                                description: Pods of namespaces with these labels; {} for all. The cluster's own namespace when left out.
+                                description: Selects namespaces by label. {} selects all namespaces. Defaults to the cluster's namespace.
                               podSelector:
                                 type: object
                                 x-kubernetes-map-type: atomic
                                 properties:
                                   matchLabels:
                                     type: object
-                                    description: Labels with their values, all of which must be there.
+                                    description: Labels that must all be present with these values.
                                     maxProperties: 16
                                     additionalProperties:
                                       type: string
                                       maxLength: 63
                                   matchExpressions:
                                     type: array
-                                    description: Conditions on labels, all of which must hold.
+                                    description: Label requirements that must all be met.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -946,10 +946,10 @@ spec:
                                           type: string
                                           minLength: 1
                                           maxLength: 317
-                                          description: Key of the label.
+                                          description: The label key.
                                         operator:
                                           type: string
-                                          description: What is asked of it.
+                                          description: How the label is compared with the values.
                                           enum:
                                             - In
                                             - NotIn
@@ -957,27 +957,27 @@ spec:
                                             - DoesNotExist
                                         values:
                                           type: array
-                                          description: Its values, with In and NotIn.
+                                          description: The values for the operators In and NotIn.
                                           maxItems: 32
                                           x-kubernetes-list-type: atomic
                                           items:
                                             type: string
                                             maxLength: 63
-                                description: Pods with these labels; all when left out, or {}.
+                                description: Selects pods by label. Selects all pods if unset or {}.
                               ipBlock:
                                 type: object
-                                description: Addresses outside of the Kubernetes cluster.
+                                description: An IP address range outside the Kubernetes cluster.
                                 required:
                                   - cidr
                                 properties:
                                   cidr:
                                     type: string
-                                    description: Such as 192.0.2.0/24 or 2001:db8::/64.
+                                    description: The range in CIDR notation, such as 192.0.2.0/24 or 2001:db8::/64.
                                     minLength: 1
                                     maxLength: 64
                                   except:
                                     type: array
-                                    description: Blocks within it that are left out.
+                                    description: Ranges to exclude from cidr.
                                     maxItems: 16
                                     x-kubernetes-list-type: atomic
                                     items:
@@ -986,10 +986,10 @@ spec:
                                       maxLength: 64
                             x-kubernetes-validations:
                               - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
-                                message: write podSelector, namespaceSelector or both, or an ipBlock alone
+                                message: set either ipBlock alone, or one or both of podSelector and namespaceSelector
                     tls:
                       type: object
-                      description: TLS between clients and members, and among members. The operator makes an authority for the cluster, and certificates that it renews; what an application needs is in the Secret NAME-connection.
+                      description: TLS for client and peer traffic. By default, the operator creates a CA for the cluster, and issues and renews the certificates. Applications find their certificate in the Secret NAME-connection.
                       properties:
                         mode:
                           type: string
@@ -997,7 +997,7 @@ spec:
                             - Disabled
                             - Optional
                             - Required
-                          description: "Disabled: plain HTTP. Optional: members take clients and each other with and without TLS, on the same ports, which is how a cluster changes while it serves. Required: only with a certificate of the cluster's authority. Left out, a new cluster begins with Required, one that adopts volumes with Optional, and any other stays as it is."
+                          description: "Disabled: plain HTTP. Optional: members accept both TLS and plaintext on the same ports, which lets a running cluster switch modes. Required: clients and peers need a certificate from the cluster's CA. If unset, a new cluster uses Required and an existing cluster keeps its mode. A cluster that adopts volumes uses the mode recorded on their PVCs; without a record it uses Optional, or Required if auth.enabled is true."
                         authoritySecretRef:
                           type: object
                           required:
@@ -1006,38 +1006,38 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: A Secret with an authority of yours, in tls.crt and tls.key, from which the operator makes the certificates instead of one of its own. It needs the label kvorum.io/authority-of with the name of this EtcdCluster.
+                          description: A Secret with your own CA in tls.crt and tls.key. The operator signs the certificates with it instead of creating a CA. The Secret needs the label kvorum.io/authority-of, set to the name of this EtcdCluster.
                         issuerRef:
                           type: object
-                          description: An issuer of cert-manager that signs the cluster's authority. It must be able to issue CA certificates, and the operator's chart needs certManager.enabled.
+                          description: A cert-manager issuer that signs the cluster's CA. It must be able to issue CA certificates. Requires the chart value certManager.enabled.
                           required:
                             - name
                           properties:
                             name:
                               type: string
-                              description: Name of the issuer.
+                              description: The name of the issuer.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                             kind:
                               type: string
-                              description: Issuer if left out; ClusterIssuer, or the kind of an external issuer.
+                              description: "The kind of the issuer: Issuer (the default), ClusterIssuer, or the kind of an external issuer."
                               minLength: 1
                               maxLength: 63
                             group:
                               type: string
-                              description: API group of an external issuer; cert-manager.io if left out.
+                              description: The API group of an external issuer. Defaults to cert-manager.io.
                               minLength: 1
                               maxLength: 253
                         secrets:
                           type: object
-                          description: "Certificates that you bring and renew, instead of an authority: Secrets with tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of with the name of this EtcdCluster. The operator checks and copies them. Such a cluster has no EtcdUsers."
+                          description: User-provided certificates, which you issue and renew. Each Secret needs tls.crt, tls.key and ca.crt, and the label kvorum.io/certificate-of, set to the name of this EtcdCluster. The operator validates and copies them. EtcdUsers are not supported with user-provided certificates.
                           required:
                             - members
                             - operator
@@ -1050,12 +1050,12 @@ spec:
                               properties:
                                 name:
                                   type: string
-                                  description: Name of the object, in the same namespace.
+                                  description: The name of the object, in the same namespace.
                                   maxLength: 253
                                   x-kubernetes-validations:
                                     - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                              description: "For the members, as servers and as clients. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names."
+                              description: "The members' certificate, for server and client authentication. Common name: member of NAME. Hosts: NAME-client, NAME-client.NAMESPACE.svc, *.NAME-peers.NAMESPACE.svc, and tls.names."
                             operator:
                               type: object
                               required:
@@ -1064,12 +1064,12 @@ spec:
                               properties:
                                 name:
                                   type: string
-                                  description: Name of the object, in the same namespace.
+                                  description: The name of the object, in the same namespace.
                                   maxLength: 253
                                   x-kubernetes-validations:
                                     - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                              description: "For the operator. Common name: root."
+                              description: "The operator's client certificate. Common name: root."
                             backup:
                               type: object
                               required:
@@ -1078,12 +1078,12 @@ spec:
                               properties:
                                 name:
                                   type: string
-                                  description: Name of the object, in the same namespace.
+                                  description: The name of the object, in the same namespace.
                                   maxLength: 253
                                   x-kubernetes-validations:
                                     - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                              description: "For the Jobs of backups, which otherwise use the operator's. Common name: root."
+                              description: "The client certificate of backup Jobs. Common name: root. Defaults to the operator's certificate."
                             connection:
                               type: object
                               required:
@@ -1092,15 +1092,15 @@ spec:
                               properties:
                                 name:
                                   type: string
-                                  description: Name of the object, in the same namespace.
+                                  description: The name of the object, in the same namespace.
                                   maxLength: 253
                                   x-kubernetes-validations:
                                     - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                              description: For applications, which find it in the Secret NAME-connection. Without it there is none.
+                              description: The client certificate for applications, which the operator copies to the Secret NAME-connection. If unset, that Secret is not created.
                         names:
                           type: array
-                          description: "More DNS names and addresses under which clients reach the members, for their certificate: those of a load balancer, for instance."
+                          description: Additional DNS names and IP addresses for the members' certificate, such as those of a load balancer.
                           maxItems: 32
                           x-kubernetes-list-type: set
                           items:
@@ -1108,24 +1108,24 @@ spec:
                             maxLength: 253
                             x-kubernetes-validations:
                               - rule: self.matches('^([*][.])?([0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?[.])*[0-9A-Za-z]([-0-9A-Za-z]{0,61}[0-9A-Za-z])?$') || self.matches('^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*$')
-                                message: must be a DNS name, *.DOMAIN or an IP address, without scheme and port
+                                message: must be a DNS name, *.DOMAIN or an IP address, without a scheme or port
                       x-kubernetes-validations:
                         - rule: "!has(self.issuerRef) || !has(self.authoritySecretRef)"
-                          message: "a cluster has one authority: write issuerRef or authoritySecretRef, not both"
+                          message: "issuerRef and authoritySecretRef are mutually exclusive: set only one"
                         - rule: "!has(self.secrets) || (!has(self.issuerRef) && !has(self.authoritySecretRef))"
-                          message: "with secrets the operator signs nothing: leave issuerRef and authoritySecretRef out"
+                          message: "secrets cannot be combined with issuerRef or authoritySecretRef: remove one of them"
                     auth:
                       type: object
-                      description: "Whether members ask who calls. A client is the user whose name its certificate has: EtcdUsers make users with their certificates. Left out, the operator leaves authentication as it is."
+                      description: Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.
                       required:
                         - enabled
                       properties:
                         enabled:
                           type: boolean
-                          description: Whether every client may do only what the roles of its user allow, which needs tls.mode Required; with false it may do everything.
+                          description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.
                     deletionPolicy:
                       type: string
-                      description: "What becomes of the data when this object is deleted: Retain keeps the members' claims, Delete deletes them, SnapshotThenDelete deletes them after a last backup."
+                      description: What happens to the data when this object is deleted. Retain keeps the members' PVCs, Delete deletes them, and SnapshotThenDelete deletes them after a final backup.
                       enum:
                         - Retain
                         - Delete
@@ -1133,7 +1133,7 @@ spec:
                       default: Retain
                     finalBackup:
                       type: object
-                      description: The last backup that deletionPolicy SnapshotThenDelete takes.
+                      description: The final backup for deletionPolicy SnapshotThenDelete.
                       required:
                         - storeRef
                       properties:
@@ -1145,26 +1145,26 @@ spec:
                           properties:
                             name:
                               type: string
-                              description: Name of the object, in the same namespace.
+                              description: The name of the object, in the same namespace.
                               maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: The EtcdBackupStore that it goes to.
+                          description: The EtcdBackupStore that stores the final backup.
                   x-kubernetes-validations:
                     - rule: "!has(self.server.quotaBackendBytes) || !isQuantity(string(self.server.quotaBackendBytes)) || !isQuantity(string(self.storage.size)) || (quantity(string(self.server.quotaBackendBytes)).isGreaterThan(quantity('0')) && !quantity(string(self.server.quotaBackendBytes)).add(quantity(string(self.server.quotaBackendBytes))).isGreaterThan(quantity(string(self.storage.size))))"
-                      message: "server.quotaBackendBytes must be at most half of storage.size, and more than 0: write less, or a larger storage.size"
+                      message: "server.quotaBackendBytes must be greater than 0 and at most half of storage.size: lower the quota, or increase storage.size"
                       fieldPath: .server.quotaBackendBytes
                     - rule: self.deletionPolicy != 'SnapshotThenDelete' || has(self.finalBackup)
-                      message: "deletionPolicy SnapshotThenDelete needs a place for the snapshot: write spec.finalBackup.storeRef.name, or another deletionPolicy"
+                      message: "deletionPolicy SnapshotThenDelete requires a backup store: set spec.finalBackup.storeRef.name, or choose another deletionPolicy"
                       fieldPath: .deletionPolicy
                     - rule: "!has(self.auth) || !self.auth.enabled || !has(self.tls) || !has(self.tls.mode) || self.tls.mode == 'Required'"
-                      message: "auth.enabled needs tls.mode Required, because the operator logs in by certificate: write that, or auth.enabled: false"
+                      message: "auth.enabled requires tls.mode Required, because the operator authenticates with a certificate: set tls.mode to Required, or auth.enabled to false"
                       fieldPath: .auth
                     - rule: "!has(self.service) || self.service.type == 'ClusterIP' || (has(self.tls) && has(self.tls.mode))"
-                      message: "a Service that is open to the outside needs a word on TLS: write tls.mode Required, or Disabled if everybody who reaches it may read and change everything"
+                      message: "a Service of type NodePort or LoadBalancer requires an explicit tls.mode: set Required, or Disabled to give full access to every client that can reach it"
                       fieldPath: .service
-                  description: "What the new cluster should be: fields of EtcdCluster.spec."
+                  description: The spec of the new cluster, with the fields of EtcdCluster.spec.
                   default:
                     replicas: 3
                     image:
@@ -1182,18 +1182,18 @@ spec:
                     deletionPolicy: Retain
               x-kubernetes-validations:
                 - rule: self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace
-                  message: "an EtcdRestore cannot change: write another one, or change the EtcdCluster that it made"
+                  message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created"
             status:
               type: object
-              description: How far the restore is.
+              description: The observed state of the restore.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status is based on.
                 phase:
                   type: string
-                  description: "Validating: the source is looked at. Fetching: a Job fills the first member's volume with it. Seeding: the first member starts. Joining: the others join. Verifying: the data are compared with the source."
+                  description: "The phase of the restore. Validating: the operator checks the source. Fetching: a Job restores the snapshot to the first member's volume. Seeding: the first member starts. Joining: the other members join. Verifying: the operator compares the data with the source."
                   enum:
                     - Validating
                     - Fetching
@@ -1205,10 +1205,10 @@ spec:
                 clusterUID:
                   type: string
                   maxLength: 4096
-                  description: UID of the EtcdCluster that was made.
+                  description: The UID of the target EtcdCluster.
                 snapshot:
                   type: object
-                  description: The snapshot that the source turned out to be.
+                  description: The snapshot that spec.source resolved to.
                   required:
                     - storeRef
                     - key
@@ -1221,51 +1221,51 @@ spec:
                       properties:
                         name:
                           type: string
-                          description: Name of the object, in the same namespace.
+                          description: The name of the object, in the same namespace.
                           maxLength: 253
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that holds it.
+                      description: The EtcdBackupStore that holds the snapshot.
                     key:
                       type: string
                       maxLength: 4096
-                      description: Its key within the bucket, or its path within the volume.
+                      description: The snapshot's key in the bucket, or its path in the volume.
                     sha256:
                       type: string
                       maxLength: 4096
-                      description: Checksum of its bytes.
+                      description: The SHA-256 checksum of the stored snapshot.
                     revision:
                       type: integer
                       format: int64
-                      description: Revision that it holds.
+                      description: The revision of the snapshot.
                     clusterID:
                       type: string
                       maxLength: 4096
-                      description: Id of the cluster that it was taken from, in hex.
+                      description: The ID of the cluster that the snapshot was taken from, in hex.
                     member:
                       type: string
                       maxLength: 4096
-                      description: The pod that alone gave it, whether the cluster had a quorum or not.
+                      description: The pod that the snapshot was taken from, if the backup named a member and did not require a quorum.
                 restoredRevision:
                   type: integer
                   format: int64
-                  description: Revision that the new cluster began with.
+                  description: The revision at which the restored cluster started.
                 startedAt:
                   type: string
                   format: date-time
-                  description: When it began.
+                  description: When the restore started.
                 completedAt:
                   type: string
                   format: date-time
-                  description: When the new cluster was complete.
+                  description: When the restore completed.
                 message:
                   type: string
                   maxLength: 4096
-                  description: What it waits for, or why it failed.
+                  description: What the restore is waiting for, or why it failed.
                 conditions:
                   type: array
-                  description: What holds at the moment, one entry a type, each with its reason and since when.
+                  description: The latest observations of the object's state, one per condition type.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1281,11 +1281,11 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: What the condition is about, in CamelCase.
+                        description: The type of the condition, in CamelCase.
                         maxLength: 316
                       status:
                         type: string
-                        description: "Whether it holds: True, False or Unknown."
+                        description: "The status of the condition: True, False or Unknown."
                         enum:
                           - "True"
                           - "False"
@@ -1293,44 +1293,44 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation that was looked at; an older one means that this condition is out of date.
+                        description: The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when the status is what it is.
+                        description: When the status last changed.
                       reason:
                         type: string
-                        description: Why, in one CamelCase word, for programs.
+                        description: A machine-readable reason for the status, in CamelCase.
                         maxLength: 128
                       message:
                         type: string
-                        description: "Why, in a sentence, for people: what is waited for."
+                        description: A human-readable explanation of the status.
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-              message: "the name of an EtcdRestore must have at most 63 characters, lower-case letters, digits and '-', and begin with a letter: objects are labelled with it"
+              message: "the name of an EtcdRestore must have at most 63 characters (lower-case letters, digits and '-') and start with a letter: the name is used as a label value"
       subresources:
         status: {}
       additionalPrinterColumns:
         - name: Cluster
           type: string
           jsonPath: .spec.clusterName
-          description: The new cluster.
+          description: The target cluster.
         - name: Phase
           type: string
           jsonPath: .status.phase
-          description: How far it is.
+          description: The phase of the restore.
         - name: Revision
           type: integer
           jsonPath: .status.restoredRevision
-          description: Revision it began with.
+          description: The revision at which the restored cluster started.
         - name: Message
           type: string
           jsonPath: .status.message
-          description: What it waits for.
+          description: What the restore is waiting for, or why it failed.
           priority: 1
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time since it was made.
+          description: Time since the object was created.
 {{- end }}

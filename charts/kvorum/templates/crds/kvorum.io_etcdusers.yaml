@@ -23,7 +23,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A user of a cluster, with a role of its own and a Secret of the same name with its certificate.
+          description: EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate.
           required:
             - spec
           properties:
@@ -37,7 +37,7 @@ spec:
               type: object
             spec:
               type: object
-              description: Whose user it is, and what it may do.
+              description: The user's cluster and permissions.
               required:
                 - clusterRef
               properties:
@@ -49,36 +49,36 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the object, in the same namespace.
+                      description: The name of the object, in the same namespace.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                  description: The EtcdCluster that the user is for. It needs TLS, as new ones have it.
+                  description: The EtcdCluster to create the user in. The cluster must have TLS enabled, which is the default.
                 name:
                   type: string
-                  description: Name of the user in etcd, and in its certificate; that of this object when left out.
+                  description: The user name in etcd and in the certificate. Defaults to this object's name.
                   maxLength: 64
                   x-kubernetes-validations:
                     - rule: self.matches('^[A-Za-z0-9]([-A-Za-z0-9 ._:@]*[A-Za-z0-9])?$')
-                      message: name must be letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db
+                      message: name must consist of letters, digits, spaces and '-', '.', '_', ':', '@', such as shop or client of db
                     - rule: "!self.startsWith('member of ')"
-                      message: "by that name members know each other: write another one"
+                      message: "this name is reserved for the members' certificates: choose another name"
                 login:
                   type: string
-                  description: "Certificate, if left out: the certificate names the user. Password: the Secret also has username and password, and its certificate names nobody, as clients of the JSON gateway need it."
+                  description: "How the user authenticates. Certificate (the default): the certificate identifies the user. Password: the Secret also contains username and password, and its certificate identifies no user, as clients of the JSON gateway require."
                   enum:
                     - Certificate
                     - Password
                 drift:
                   type: string
-                  description: "What happens when the user's roles or permissions are changed in etcd. Repair, if left out: the change is undone. Report: it stays until this spec changes, and the user is not Ready."
+                  description: "What happens if the user's roles or permissions are changed directly in etcd. Repair (the default): the operator reverts the change. Report: the change stays until this spec changes, and the user is not Ready."
                   enum:
                     - Repair
                     - Report
                 permissions:
                   type: array
-                  description: What the user may do. The operator puts exactly this into a role of the user's own; without any the user may do nothing but what its other roles allow.
+                  description: The user's permissions. The operator keeps exactly these in a role dedicated to the user. Without them, the user has only the permissions of its other roles.
                   maxItems: 64
                   x-kubernetes-list-type: atomic
                   items:
@@ -88,7 +88,7 @@ spec:
                     properties:
                       access:
                         type: string
-                        description: What the user may do with these keys. Watching is reading, deleting is writing.
+                        description: The access to these keys. Watching requires read access, and deleting requires write access.
                         enum:
                           - Read
                           - Write
@@ -97,15 +97,15 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 1024
-                        description: This one key.
+                        description: A single key.
                       prefix:
                         type: string
                         minLength: 1
                         maxLength: 1024
-                        description: All keys that begin with this, such as /shop/.
+                        description: All keys with this prefix, such as /shop/.
                       range:
                         type: object
-                        description: All keys from one to another, in the order of their bytes.
+                        description: A range of keys, in byte order.
                         required:
                           - from
                           - to
@@ -114,27 +114,27 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 1024
-                            description: The first key.
+                            description: The start of the range (inclusive).
                           to:
                             type: string
                             minLength: 1
                             maxLength: 1024
-                            description: "The key after the last one: it is not in the range."
+                            description: The end of the range (exclusive).
                         x-kubernetes-validations:
                           - rule: self.from < self.to
-                            message: "from must be a key before to: the range would be empty"
+                            message: from must sort before to, or the range is empty
                       everything:
                         type: boolean
                         description: All keys.
                         x-kubernetes-validations:
                           - rule: self
-                            message: everything is true, or left out
+                            message: everything must be true or omitted
                     x-kubernetes-validations:
                       - rule: "(has(self.key) ? 1 : 0) + (has(self.prefix) ? 1 : 0) + (has(self.range) ? 1 : 0) + (has(self.everything) ? 1 : 0) == 1"
-                        message: "a permission is for one set of keys: write one of key, prefix, range and everything"
+                        message: a permission must set exactly one of key, prefix, range and everything
                 roles:
                   type: array
-                  description: Further roles of the user, which must exist in etcd. The operator does not change them.
+                  description: Additional roles to grant to the user. They must exist in etcd, and the operator does not modify them.
                   maxItems: 32
                   x-kubernetes-list-type: set
                   items:
@@ -143,33 +143,33 @@ spec:
                     maxLength: 256
                     x-kubernetes-validations:
                       - rule: "!self.startsWith('kvorum.io/etcduser/')"
-                        message: "that is the role of another EtcdUser: write its permissions here, too"
+                        message: "this role belongs to an EtcdUser: copy its permissions to spec.permissions instead"
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef && has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)
-                  message: "clusterRef and name of an EtcdUser cannot change: write another EtcdUser, and delete this one"
+                  message: "clusterRef and name are immutable: create another EtcdUser, and delete this one"
                 - rule: (has(self.login) && self.login == 'Password') == (has(oldSelf.login) && oldSelf.login == 'Password')
-                  message: "login cannot change, because etcd decides it when a user is made: write another EtcdUser"
+                  message: "login is immutable, because etcd fixes it when the user is created: create another EtcdUser"
             status:
               type: object
-              description: What has become of the user.
+              description: The observed state of the user.
               default:
                 observedGeneration: -1
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation that this status is about.
+                  description: The metadata.generation that this status is based on.
                 user:
                   type: string
                   maxLength: 4096
-                  description: "Name of the user in etcd. Written before it is made: from then on it is the operator's."
+                  description: The user name in etcd. The operator records it before creating the user, and manages that user from then on.
                 clusterUID:
                   type: string
                   maxLength: 4096
-                  description: UID of the EtcdCluster that it was made in.
+                  description: The UID of the EtcdCluster that the user was created in.
                 conditions:
                   type: array
-                  description: What holds at the moment, one entry a type, each with its reason and since when.
+                  description: The latest observations of the object's state, one per condition type.
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -185,11 +185,11 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: What the condition is about, in CamelCase.
+                        description: The type of the condition, in CamelCase.
                         maxLength: 316
                       status:
                         type: string
-                        description: "Whether it holds: True, False or Unknown."
+                        description: "The status of the condition: True, False or Unknown."
                         enum:
                           - "True"
                           - "False"
@@ -197,48 +197,48 @@ spec:
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation that was looked at; an older one means that this condition is out of date.
+                        description: The metadata.generation that the condition is based on. If it is older than the current one, the condition is out of date.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Since when the status is what it is.
+                        description: When the status last changed.
                       reason:
                         type: string
-                        description: Why, in one CamelCase word, for programs.
+                        description: A machine-readable reason for the status, in CamelCase.
                         maxLength: 128
                       message:
                         type: string
-                        description: "Why, in a sentence, for people: what is waited for."
+                        description: A human-readable explanation of the status.
                         maxLength: 4096
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-              message: "the name of an EtcdUser must have at most 63 characters, lower-case letters, digits and '-', and begin with a letter: its user is named after it"
+              message: "the name of an EtcdUser must have at most 63 characters (lower-case letters, digits and '-') and start with a letter: it is the default user name in etcd"
             - rule: has(self.status) || !(self.metadata.name.endsWith('-kvorum-authority') || self.metadata.name.endsWith('-kvorum-members') || self.metadata.name.endsWith('-kvorum-operator') || self.metadata.name.endsWith('-kvorum-backup') || self.metadata.name.endsWith('-connection') || self.metadata.name.endsWith('-kvorum-issued') || self.metadata.name.endsWith('-kvorum-member-0') || self.metadata.name.endsWith('-kvorum-member-1') || self.metadata.name.endsWith('-kvorum-member-2') || self.metadata.name.endsWith('-kvorum-member-3') || self.metadata.name.endsWith('-kvorum-member-4') || self.metadata.name.endsWith('-kvorum-member-5') || self.metadata.name.endsWith('-kvorum-member-6'))
-              message: "its Secret would have the name of one that an EtcdCluster has: write another name, and spec.name for the user"
+              message: "the user's Secret would have a name that is reserved for an EtcdCluster's Secrets: choose another metadata.name, and set the user name in spec.name"
             - rule: "(has(self.spec.name) ? self.spec.name : self.metadata.name) != 'root'"
-              message: "root is the operator's own user, who may do everything: write another spec.name"
+              message: "the user root is reserved for the operator: choose another spec.name"
       subresources:
         status: {}
       additionalPrinterColumns:
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
-          description: The EtcdCluster.
+          description: The user's cluster.
         - name: User
           type: string
           jsonPath: .status.user
-          description: Name of the user in etcd.
+          description: The user name in etcd.
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
-          description: Whether the user is as the spec says, and its Secret is there.
+          description: Whether the user matches its spec and its Secret exists.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time since it was made.
+          description: Time since the object was created.
         - name: Message
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].message
-          description: What it waits for.
+          description: The message of the Ready condition.
           priority: 1
 {{- end }}

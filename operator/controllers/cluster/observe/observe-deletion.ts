@@ -62,7 +62,7 @@ function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBacku
     terminating: metadata.deletionTimestamp !== undefined,
     raftTerm: status?.raftTerm ?? 0,
     raftIndex: status?.raftIndex ?? 0,
-    message: status?.message ?? "it has not begun",
+    message: status?.message ?? "it has not started",
     ...stateOf(cluster, backup),
   };
 }

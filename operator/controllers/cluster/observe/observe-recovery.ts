@@ -43,7 +43,7 @@ export function backupOfSurvivor(
 }
 
 function observedBackup(cluster: EtcdCluster, ordinal: number, { metadata, spec, status }: EtcdBackup): SurvivorBackup {
-  const { phase, revision = 0, message = "it has not begun" } = status ?? {};
+  const { phase, revision = 0, message = "it has not started" } = status ?? {};
   const known = { ordinal, name: metadata.name, revision };
   if (spec.member !== podName(cluster.metadata.name, ordinal))
     return { ...known, state: "Failed", message: "it is not a backup of that member" };

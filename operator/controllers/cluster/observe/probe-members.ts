@@ -41,7 +41,8 @@ export async function probePod({ members, askPeer, releases }: MemberPorts, pod:
   const { uid } = pod.metadata;
   const answer = await askIdentity(peer, askPeer);
   if (answer.kind !== "Identity") return answer;
-  if (answer.identity.podUid !== uid) return { kind: "Unreachable", message: "another pod answers at its address" };
+  if (answer.identity.podUid !== uid)
+    return { kind: "Unreachable", message: "a different pod responds at its address" };
   const { phase, volume, memberId, message } = answer.identity;
   const told = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   switch (phase) {

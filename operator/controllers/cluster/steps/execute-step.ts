@@ -61,7 +61,7 @@ export async function executeStep(
       return DONE;
     case "GrantJoin": {
       const { members = [], latched } = observed.observation;
-      if (latched.clusterId === undefined) throw new StepError("nobody joins a cluster whose id is not known");
+      if (latched.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
       await grantJoin(world, cluster, step, { objects: observed.objects, members, clusterId: latched.clusterId });
       await failpoint("after-grant-join");
       return DONE;
@@ -116,7 +116,7 @@ async function foundCluster(
 }
 
 function startedSeed({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
-  if (!status?.seed) throw new StepError("there is no seed to be latched");
+  if (!status?.seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
   return { seed: { ...status.seed, started: true } };
 }
 
@@ -124,7 +124,7 @@ async function requestBackup(
   { client, informers }: ControllerWorld,
   wanted: RequestedBackup | undefined,
 ): Promise<void> {
-  if (!wanted) throw new StepError("the spec names no store for the backup");
+  if (!wanted) throw new StepError("cannot take the backup: the spec has no storeRef");
   try {
     informers.backups.remember(await client.create(backupKind, wanted));
   } catch (error) {

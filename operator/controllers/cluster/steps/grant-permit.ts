@@ -92,9 +92,10 @@ async function send(
 ): Promise<void> {
   const pod = pods.find(({ pod: { metadata } }) => metadata.uid === permit.podUid)?.pod;
   const endpoint = pod && peerEndpoint(pod);
-  if (endpoint === undefined) throw new StepError(`${permit.podName} has no address to send its permit to`);
+  if (endpoint === undefined)
+    throw new StepError(`cannot send a permit to ${permit.podName}: the pod has no IP address`);
   const answer = await sendPermit(endpoint, world.signer.sign(permit), clusterPeers(world, cluster));
-  if (answer.kind === "Refused") throw new StepError(`${permit.podName} refuses its permit: ${answer.message}`);
+  if (answer.kind === "Refused") throw new StepError(`${permit.podName} rejected its permit: ${answer.message}`);
   if (answer.kind === "Unreachable")
-    throw new StepError(`${permit.podName} did not take its permit: ${answer.message}`);
+    throw new StepError(`cannot deliver the permit to ${permit.podName}: ${answer.message}`);
 }

@@ -79,7 +79,7 @@ const PASSING: ReadonlySet<EtcdFailureKind> = new Set(["Refused", "NotLeader", "
 function outcomeOf<T>(result: EtcdResult<T>, isDone: (value: T) => boolean = () => true): StepOutcome {
   if (result.ok) return isDone(result.value) ? DONE : { kind: "NotYet", why: "it has not caught up yet" };
   const { kind, message } = result.failure;
-  if (PASSING.has(kind)) return { kind: "NotYet", why: `the members do not take it yet (${message})` };
+  if (PASSING.has(kind)) return { kind: "NotYet", why: `the cluster does not accept the change yet (${message})` };
   throw new StepError(message);
 }
 
@@ -95,19 +95,19 @@ function votersEndpoints({ observation, objects }: Observed): readonly string[] 
   const endpoints = voters
     .toSorted((a, b) => Number(b.isLeader) - Number(a.isLeader))
     .flatMap(({ ordinal }) => addressOf(objects, ordinal) ?? []);
-  if (endpoints.length === 0) throw new StepError("no healthy voter can be asked for the change");
+  if (endpoints.length === 0) throw new StepError("no healthy voter is available to make the change");
   return endpoints;
 }
 
 function leaderEndpoint(observed: Observed): string {
   const leader = observed.observation.pods.find(({ process }) => process.kind === "Running" && process.isLeader);
-  if (!leader) throw new StepError("no member leads at the moment, and only the leader can replace a member");
+  if (!leader) throw new StepError("the cluster has no leader, and only the leader can replace a member");
   return endpointAt(observed, leader.ordinal);
 }
 
 function endpointAt({ objects }: Observed, ordinal: number): string {
   const address = addressOf(objects, ordinal);
-  if (address === undefined) throw new StepError(`the pod of ordinal ${String(ordinal)} has no address`);
+  if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal)} has no IP address`);
   return address;
 }
 

@@ -122,7 +122,9 @@ async function deletePod({ client }: ControllerWorld, { uid }: DeletePod, { obje
     await deleteObject(client, podKind, found.pod, "same-object");
     return DONE;
   }
-  return why === undefined ? DONE : { kind: "NotYet", why: `the disruption budget does not let it go yet (${why})` };
+  return why === undefined
+    ? DONE
+    : { kind: "NotYet", why: `the PodDisruptionBudget does not allow the eviction yet (${why})` };
 }
 
 async function deleteClaim({ client }: ControllerWorld, { uid }: DeleteClaim, { objects }: Observed): Promise<void> {

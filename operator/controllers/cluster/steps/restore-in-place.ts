@@ -50,7 +50,7 @@ function begun(
 ): EtcdClusterStatus {
   const source = survivor === undefined ? ofRestore(world, cluster) : ofSurvivor(world, cluster, survivor);
   const { clusterID, seed: _seed, life, restoring, ...kept } = cluster.status ?? {};
-  if (!source) throw new StepError("nobody asks for other data any more");
+  if (!source) throw new StepError("the restore or recovery is no longer requested");
   const former = {
     ...(clusterID !== undefined && { formerClusterID: clusterID }),
     ...(life !== undefined && { formerLife: life }),
@@ -88,9 +88,9 @@ function ofSurvivor(world: ControllerWorld, cluster: EtcdCluster, ordinal: numbe
 
 function ended({ status }: EtcdCluster, kind: "AbandonReplacement" | "EndReplacement"): EtcdClusterStatus {
   const { restoring, life, ...kept } = status ?? {};
-  if (!restoring) throw new StepError("no restore in place is under way");
+  if (!restoring) throw new StepError("no in-place restore is in progress");
   if (kind === "EndReplacement") return { ...kept, ...(life !== undefined && { life }) };
   const { formerClusterID, formerLife } = restoring;
-  if (formerClusterID === undefined) throw new StepError("there are no former data to go back to");
+  if (formerClusterID === undefined) throw new StepError("there is no previous data to roll back to");
   return { ...kept, clusterID: formerClusterID, ...(formerLife !== undefined && { life: formerLife }) };
 }

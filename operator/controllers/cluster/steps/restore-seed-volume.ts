@@ -90,7 +90,7 @@ async function createRestoreJob(world: ControllerWorld, cluster: EtcdCluster): P
   const snapshot = seedSnapshot(cluster);
   const { namespace } = cluster.metadata;
   const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));
-  if (!store) throw new StepError("there is no EtcdBackupStore any more to restore from");
+  if (!store) throw new StepError("the EtcdBackupStore to restore from no longer exists");
   const { key, sha256 } = snapshot;
   const wanted = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
   const isOurs = ({ metadata }: StoredJob): boolean =>
@@ -112,5 +112,5 @@ async function markFilled(
     ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
   };
   const isThere = await patchClaim(world, observed, claimUid, { annotations });
-  if (!isThere) throw new StepError("the claim that was filled is gone");
+  if (!isThere) throw new StepError("the restored PVC no longer exists");
 }

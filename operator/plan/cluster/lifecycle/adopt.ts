@@ -38,7 +38,7 @@ export function adoptObjects(observation: Observation): Decision | undefined {
   const { orphanedObjects = [], claims, latched } = observation;
   if (orphanedObjects.length === 0) return undefined;
   if (claims.some((claim) => isMeant(observation, claim)))
-    return take(observation, { kind: "TakeObjects" }, `taking over ${orphanedObjects.join(", ")}`);
+    return take(observation, { kind: "TakeObjects" }, `adopting ${orphanedObjects.join(", ")}`);
   if (latched.clusterId !== undefined || formerUids(claims).length === 0) return undefined;
   return observation.cluster.adopt === undefined ? adviseAdoption(observation) : gather(observation);
 }
@@ -50,7 +50,7 @@ function takeClaim(observation: Observation): Decision | undefined {
     return formerUid === cluster.adopt && hasGoneOn(podAt(observation, ordinal));
   });
   if (!claim) return undefined;
-  const message = `${claimName(cluster.name, claim.ordinal)} is this cluster's now`;
+  const message = `adopting PVC ${claimName(cluster.name, claim.ordinal)}`;
   return take(observation, { kind: "TakeClaim", ordinal: claim.ordinal, uid: claim.uid }, message);
 }
 
@@ -62,7 +62,7 @@ function hasGoneOn(pod: Pod | undefined): boolean {
 
 function takeVolume(observation: Observation): Decision | undefined {
   const member = observation.pods.flatMap((pod) => adoptable(observation, pod) ?? [])[0];
-  return member && take(observation, member, `${member.pod} goes on as the member that it was`);
+  return member && take(observation, member, `${member.pod} is resuming with its existing member identity`);
 }
 
 /** What was left, by whom, and what to write to have it back. */
@@ -75,9 +75,7 @@ function adviseAdoption({ cluster, latched, claims }: Observation): Decision | u
   const left = claims.filter(({ formerUid, terminating }) => formerUid !== undefined && !terminating);
   if (left.length === 0) return undefined;
   const names = left.map(({ ordinal }) => claimName(cluster.name, ordinal)).join(", ");
-  const message =
-    `${names}: left by an earlier EtcdCluster ${cluster.name}, and not touched. To go on with the data, set ` +
-    `spec.bootstrap.adopt to ${formerUids(left).join(" or ")}; to begin anew, delete the claims`;
+  const message = `${names}: retained from an earlier EtcdCluster ${cluster.name}, and left unchanged. To reuse the data, set spec.bootstrap.adopt to ${formerUids(left).join(" or ")}; to start empty, delete the PVCs`;
   return wait("ForeignVolume", message, RETRY_MS.person, latched.operation);
 }
 
@@ -110,19 +108,22 @@ function gather(observation: Observation): Decision | undefined {
   const size = sizeOf(observation);
   if (size === 0) {
     const others = formerUids(claims);
-    const known = others.length === 0 ? "" : `; there are claims of ${others.join(" and ")}`;
-    const message =
-      `there is no claim of the EtcdCluster ${cluster.adopt ?? ""} (label kvorum.io/cluster-uid) to go on with${known}: ` +
-      "correct spec.bootstrap.adopt, or leave it out to begin anew";
+    const known = others.length === 0 ? "" : `; PVCs exist for ${others.join(" and ")}`;
+    const message = `no PVC of the EtcdCluster ${cluster.adopt ?? ""} (label kvorum.io/cluster-uid) exists to adopt${known}: correct spec.bootstrap.adopt, or remove it to start empty`;
     return wait("AdoptionBlocked", message, RETRY_MS.person, latched.operation);
   }
   if ((statefulSet?.replicas ?? 0) < size) {
-    const message = `the StatefulSet is scaled to ${String(size)} replicas, one for each volume that was left`;
+    const message = `scaling the StatefulSet to ${String(size)} replicas, one for each retained volume`;
     return act({ kind: "ScaleStatefulSet", replicas: size }, "Adopting", message, adopting);
   }
   const next = restartOutdated(observation, adopting, observation.pods.filter(isIdle)) ?? ofTwoClusters(observation);
   if (next || areAllHeard(observation) || nowMs - adopting.startedMs >= GATHER_MS) return next;
-  return wait("Adopting", `waits for all that was left: ${complaints(observation)}`, RETRY_MS.process, adopting);
+  return wait(
+    "Adopting",
+    `waiting for the pods of all retained volumes: ${complaints(observation)}`,
+    RETRY_MS.process,
+    adopting,
+  );
 }
 
 /** As after a restore in place that was never ended: only a person knows which data are meant. */
@@ -133,8 +134,8 @@ function ofTwoClusters(observation: Observation): Decision | undefined {
     return isOne && process.former ? [{ name, id: process.former.clusterId }] : [];
   });
   if (new Set(found.map(({ id }) => id)).size < 2) return undefined;
-  const volumes = found.map(({ name, id }) => `${name} has data of cluster ${id}`).join(", ");
-  const message = `${volumes}: delete the claims, then the pods, of those that are not to go on`;
+  const volumes = found.map(({ name, id }) => `${name} has data from cluster ${id}`).join(", ");
+  const message = `${volumes}: delete the PVCs, then the pods, of the members that you do not want to adopt`;
   return wait("AdoptionBlocked", message, RETRY_MS.person, latched.operation);
 }
 
@@ -145,16 +146,16 @@ function waitForQuorum(observation: Observation): Decision {
   const adopting = founding(observation);
   const isYoung = observation.nowMs - adopting.startedMs < QUORUM_MS;
   if (isYoung && (starting > size / 2 || !areAllHeard(observation))) {
-    const message = `the members that were left find each other: ${complaints(observation)}`;
+    const message = `waiting for the adopted members to form a quorum: ${complaints(observation)}`;
     return wait("Adopting", message, RETRY_MS.process, adopting);
   }
   const isUnknown = observation.pods.some(({ process }) => {
     return process.kind === "Waiting" && process.volume === "Foreign" && process.former === undefined;
   });
   const advice = isUnknown
-    ? "members of an older release cannot adopt a volume: update spec.version"
-    : "if they cannot, restore a backup";
-  const message = `no majority of the members that were left runs; ${advice}: ${complaints(observation)}`;
+    ? "the members' version is too old to adopt a volume: update spec.version"
+    : "if they cannot start, restore a backup";
+  const message = `a majority of the adopted members is not running; ${advice}: ${complaints(observation)}`;
   return wait("AdoptionBlocked", message, RETRY_MS.person, adopting);
 }
 

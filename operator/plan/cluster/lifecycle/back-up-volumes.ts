@@ -27,17 +27,17 @@ export function backUpVolumes(observation: Observation): Decision | undefined {
   for (const { ordinal, backup } of recovery?.volumes ?? []) {
     if (claimAt(observation, ordinal)?.terminating !== false) continue;
     const name = claimName(cluster.name, ordinal);
-    const message = `${name} is backed up before its data go, since its member does not run`;
+    const message = `backing up ${name} before its data is replaced, because its member is not running`;
     if (!backup)
       return {
         ...act({ kind: "BackUpSurvivor", ordinal, fromVolume: true }, "Recovering", message),
         ...(inFlight && { operation: inFlight }),
       };
     const told = `EtcdBackup ${backup.name}: ${backup.message}`;
-    const giveUp = `if that disk is gone, delete the claim ${name}`;
+    const giveUp = `if that disk is lost, delete the PVC ${name}`;
     if (backup.state === "Pending") return wait("Recovering", `${message}; ${giveUp}. ${told}`, RETRY_MS.pod, inFlight);
     if (backup.state === "Failed") {
-      const advice = `raise spec.recovery.attempt to take new snapshots, or, ${giveUp}`;
+      const advice = `increase spec.recovery.attempt to take new snapshots, or, ${giveUp}`;
       return wait("RecoveryBlocked", `${name} has no backup: ${advice}. ${told}`, RETRY_MS.pod, inFlight);
     }
   }

@@ -18,7 +18,7 @@ export function bootstrap(observation: Observation): Decision | undefined {
   const founding = operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
   for (const { process, name, isFormer } of pods) {
     if (isFormer === true || !("clusterId" in process)) continue;
-    const message = `${name} runs: the cluster is ${process.clusterId}`;
+    const message = `${name} is running with cluster ID ${process.clusterId}`;
     return act({ kind: "LatchCluster", clusterId: process.clusterId }, "Bootstrapping", message, founding);
   }
   const size = Math.max(cluster.wanted, latched.seed ? 1 : 0);
@@ -30,7 +30,7 @@ export function bootstrap(observation: Observation): Decision | undefined {
     return act(
       { kind: "ScaleStatefulSet", replicas: size },
       "Bootstrapping",
-      `the StatefulSet is scaled to ${String(size)} replicas`,
+      `scaling the StatefulSet to ${String(size)} replicas`,
       founding,
     );
   }
@@ -43,7 +43,10 @@ function earlierCluster(observation: Observation): Decision | undefined {
     const isWitness = process.kind === "Waiting" ? REMEMBERS.includes(process.volume) : process.kind === "Starting";
     return ordinal > 0 && isWitness;
   });
-  return witness && interrupted(observation, `${complaint(observation, witness.ordinal)}: there was a cluster before`);
+  return (
+    witness &&
+    interrupted(observation, `${complaint(observation, witness.ordinal)}: the volume was used by an earlier cluster`)
+  );
 }
 
 const REMEMBERS: readonly string[] = ["Granted", "Owned", "Lost"];
@@ -56,7 +59,7 @@ function found(observation: Observation): Decision {
   if (!pod || !process || pod.terminating || process.kind === "Unreachable") return waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned") return grant(observation, pod, process.volume);
   if (!seed || seed.started) return waitForSeed(observation);
-  return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is founding the cluster`, founding);
+  return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is bootstrapping the cluster`, founding);
 }
 
 function grant(observation: Observation, pod: Pod, volume: "Empty" | "Granted" | "Lost" | "Foreign"): Decision {
@@ -80,8 +83,8 @@ function grantTo(observation: Observation, pod: Pod): Decision {
   const isSecond = latched.seed !== undefined && latched.seed.podUid !== pod.uid;
   const mode = cluster.restore ? "Restore" : "New";
   const message = isSecond
-    ? `${pod.name} founds the cluster: the pod before it is gone and was never seen to start`
-    : `${pod.name} founds the cluster`;
+    ? `permitting ${pod.name} to bootstrap the cluster: the previous pod disappeared before it was seen running`
+    : `permitting ${pod.name} to bootstrap the cluster`;
   return act(
     { kind: "GrantSeed", pod: pod.name, podUid: pod.uid, mode },
     isSecond ? "BootstrapInterrupted" : "Bootstrapping",
@@ -96,8 +99,6 @@ function waitForSeed(observation: Observation): Decision {
 }
 
 function interrupted(observation: Observation, why: string): Decision {
-  const message =
-    `${why}; the cluster may have been founded and lost, so no second one is founded: ` +
-    "delete this EtcdCluster and its claims and begin again, or restore a backup";
+  const message = `${why}; the cluster may already have been bootstrapped, so the operator does not bootstrap it again: delete this EtcdCluster and its PVCs and re-create it, or restore a backup`;
   return wait("BootstrapInterrupted", message, RETRY_MS.person, observation.latched.operation);
 }

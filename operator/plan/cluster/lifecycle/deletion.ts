@@ -14,7 +14,7 @@ export function deletion(observation: Observation): Decision | undefined {
     return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
   switch (asked.policy) {
     case "Retain":
-      return letGo(observation, "Deleting", "the claims are kept: deletionPolicy is Retain");
+      return letGo(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");
     case "Delete":
       return deleteClaims(observation);
     case "SnapshotThenDelete":
@@ -30,8 +30,8 @@ function backUp(observation: Observation, asked: Deletion): Decision {
     case "Done":
       return deleteClaims(observation);
     case "Failed": {
-      const advice = "the claims are kept, delete them by hand if their data may go";
-      return letGo(observation, "FinalBackupFailed", `no last backup could be taken (${progress.why}): ${advice}`);
+      const advice = "the PVCs are kept; delete them manually if you do not need their data";
+      return letGo(observation, "FinalBackupFailed", `the final backup failed (${progress.why}): ${advice}`);
     }
   }
 }
@@ -41,11 +41,11 @@ function deleteClaims(observation: Observation): Decision {
   const { cluster, statefulSet, claims } = observation;
   const deleting = operation(observation, "Delete", cluster.name);
   if (statefulSet && statefulSet.replicas > 0) {
-    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Deleting", "the pods are stopped", deleting);
+    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Deleting", "stopping the pods", deleting);
   }
   const claim = claims.find(({ isOurs, terminating }) => isOurs && !terminating);
-  if (!claim) return letGo(observation, "Deleting", "the claims are deleted");
-  const message = `the claims are deleted: deletionPolicy is ${cluster.deletion?.policy ?? "Delete"}`;
+  if (!claim) return letGo(observation, "Deleting", "the PVCs are deleted");
+  const message = `deleting the PVCs: deletionPolicy is ${cluster.deletion?.policy ?? "Delete"}`;
   return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Deleting", message, deleting);
 }
 

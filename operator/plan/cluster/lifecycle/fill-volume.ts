@@ -23,13 +23,13 @@ export function fillVolume(observation: Observation): Decision | undefined {
   const isFilled = claim?.isFilled === true && !claim.terminating;
   if (isFilled) return filling.job.kind === "Missing" ? undefined : clearAway(observation, filling);
   if ((statefulSet?.replicas ?? 0) > 0) {
-    const message = "the pods are stopped until the first volume is filled from the backup";
+    const message = "stopping the pods until the backup is restored to the first volume";
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, founding(observation));
   }
   if (pods.length > 0)
     return pending(
       observation,
-      `${pods.map(({ name }) => name).join(", ")} still to stop${fencingAdvice(observation)}`,
+      `waiting for ${pods.map(({ name }) => name).join(", ")} to stop${fencingAdvice(observation)}`,
     );
   return backUpVolumes(observation) ?? fill(observation, filling);
 }
@@ -39,9 +39,9 @@ function fill(observation: Observation, filling: Filling): Decision {
   const claim = claimAt(observation, 0);
   if (claim?.terminating === true && filling.job.kind !== "Missing") return clearAway(observation, filling);
   if (claim?.terminating === true)
-    return pending(observation, `${nameOf(observation)} is being deleted, and made anew`);
+    return pending(observation, `waiting for ${nameOf(observation)} to be deleted before re-creating it`);
   if (!filling.hasStore) {
-    const message = `there is no EtcdBackupStore ${filling.store} in this namespace to restore from: make it`;
+    const message = `EtcdBackupStore ${filling.store} does not exist in this namespace: create it to start the restore`;
     return wait("RestoreFailed", message, RETRY_MS.person, founding(observation));
   }
   if (claim) return work(observation, claim, filling);
@@ -73,27 +73,27 @@ function work(observation: Observation, { uid }: Claim, { job }: Filling): Decis
   const jobName = restoreJobName(observation.cluster.name);
   switch (job.kind) {
     case "Missing": {
-      const message = `a Job fills the volume of ${podName(observation.cluster.name, 0)} from the backup`;
+      const message = `creating a Job to restore the backup to the volume of ${podName(observation.cluster.name, 0)}`;
       return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, founding(observation));
     }
     case "Terminating":
-      return pending(observation, `the Job ${jobName} is being deleted, and begun once more`);
+      return pending(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
     case "Running":
-      return pending(observation, `the Job ${jobName} works${job.trouble ? `; ${job.trouble.message}` : ""}`);
+      return pending(observation, `the Job ${jobName} is running${job.trouble ? `; ${job.trouble.message}` : ""}`);
     case "Succeeded": {
       const { result } = job;
       if (result?.ok !== true || result.command !== "restore-fetch")
-        return deleteJob(observation, `nobody knows what the Job ${jobName} came to: it is begun once more`);
+        return deleteJob(observation, `the result of the Job ${jobName} is unknown: running it again`);
       const revision = result.outcome === "Restored" ? result.revision : undefined;
-      const message = `${nameOf(observation)} is filled${revision === undefined ? "" : ` with revision ${String(revision)}`}`;
+      const message = `${nameOf(observation)} is restored${revision === undefined ? "" : ` at revision ${String(revision)}`}`;
       const step = { kind: "MarkFilled", claimUid: uid, ...(revision !== undefined && { revision }) } as const;
       return act(step, "RestoringVolume", message, founding(observation));
     }
     case "Failed": {
       const againMs = job.endedMs + (needsPerson(job.reason) ? AGAIN_MS.late : AGAIN_MS.soon);
       if (job.isOver && observation.nowMs >= againMs)
-        return deleteJob(observation, `the Job ${jobName} has failed and is begun once more: ${job.message}`);
-      const message = `the volume cannot be filled: ${job.message}; it is tried again every few minutes`;
+        return deleteJob(observation, `retrying the failed Job ${jobName}: ${job.message}`);
+      const message = `cannot restore the volume: ${job.message}; retrying every few minutes`;
       return wait("RestoreFailed", message, RETRY_MS.person, founding(observation));
     }
   }
@@ -101,12 +101,12 @@ function work(observation: Observation, { uid }: Claim, { job }: Filling): Decis
 
 /** A claim cannot go, nor its volume to another node, while there is a pod of the Job. */
 function clearAway(observation: Observation, { job }: Filling): Decision {
-  const message = `the Job ${restoreJobName(observation.cluster.name)} is over and is cleared away`;
+  const message = `removing the finished Job ${restoreJobName(observation.cluster.name)}`;
   return job.kind === "Terminating" ? pending(observation, message) : deleteJob(observation, message);
 }
 
 function makeClaim(observation: Observation): Decision {
-  const message = `${nameOf(observation)} is made, to be filled from the backup`;
+  const message = `creating ${nameOf(observation)} to restore the backup into`;
   return act({ kind: "CreateSeedClaim" }, "RestoringVolume", message, founding(observation));
 }
 
@@ -116,7 +116,7 @@ function deleteJob(observation: Observation, message: string): Decision {
 
 function notOurs(observation: Observation, left: readonly Claim[]): Decision {
   const names = left.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
-  const message = `${names}: left by an earlier cluster, and nothing is restored beside its data. Delete them if they may go, or restore into a cluster of another name; to go on with their data instead, set spec.bootstrap.adopt to ${left[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
+  const message = `${names}: retained from an earlier cluster, which blocks the restore. Delete these PVCs if you do not need their data, or restore into a cluster with another name. To reuse their data instead, set spec.bootstrap.adopt to ${left[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
   return wait("ForeignVolume", message, RETRY_MS.person, observation.latched.operation);
 }
 

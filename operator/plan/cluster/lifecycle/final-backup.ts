@@ -31,10 +31,10 @@ export type FinalBackupProgress =
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
   const { latched, replacement, statefulSet } = observation;
   if (deletion.finalBackup) return finish(observation, deletion, deletion.finalBackup);
-  if (replacement?.begun) return failed("a restore or recovery was under way");
+  if (replacement?.begun) return failed("a restore or recovery was in progress");
   if (latched.clusterId === undefined) return failed("the cluster has never run");
   if ((statefulSet?.replicas ?? 0) > 0) {
-    const message = "stopping the members, so that the last backup holds every write";
+    const message = "stopping the members, so that the final backup holds every write";
     return attempt(observation, deletion, { kind: "ScaleStatefulSet", replicas: 0 }, message);
   }
   for (const backup of deletion.volumeBackups) {
@@ -61,10 +61,13 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
   }
   const running = unread.flatMap(({ ordinal }) => podAt(observation, ordinal)?.name ?? []).join(", ");
   if (running !== "" && !isLate(observation, deletion))
-    return waiting(observation, `waiting for ${running} to stop; after 10 minutes the claims are kept`);
+    return waiting(
+      observation,
+      `waiting for ${running} to stop; after 10 minutes, the deletion continues and keeps the PVCs`,
+    );
   const troubles = volumeBackups.filter(({ state }) => state !== "Whole").map(describe);
   const stuck = running === "" ? [] : [`${running} did not stop`];
-  return failed(["too few volumes can be read to find every write", ...stuck, ...troubles].join("; "));
+  return failed(["too few volumes are readable to cover every write", ...stuck, ...troubles].join("; "));
 }
 
 /** Whether the volumes that were read overlap every quorum. */
@@ -88,7 +91,7 @@ function finish(observation: Observation, deletion: Deletion, final: DeletionBac
   if (final.state !== "Whole") return failed(describe(final));
   const name = deletion.volumeBackups.find(({ terminating }) => !terminating)?.name;
   if (name === undefined || isBackingOff(observation, { kind: "DeleteBackup", name })) return { kind: "Done" };
-  const message = `deleting EtcdBackup ${name}, which only served to compare the volumes`;
+  const message = `deleting EtcdBackup ${name}, which was only needed to compare the volumes`;
   return attempt(observation, deletion, { kind: "DeleteBackup", name }, message);
 }
 
@@ -102,7 +105,7 @@ function request(observation: Observation, deletion: Deletion, step: FinalBackup
   const claim = claimName(observation.cluster.name, step.ordinal);
   const message =
     step.purpose === "Final"
-      ? `taking the last backup from ${claim}, which holds every acknowledged write`
+      ? `taking the final backup from ${claim}, which holds every acknowledged write`
       : `backing up ${claim} to find the volume with the newest writes`;
   return attempt(observation, deletion, step, message);
 }

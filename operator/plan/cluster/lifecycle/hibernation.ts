@@ -23,10 +23,10 @@ function sleep(observation: Observation): Decision {
   const { pods, cluster, latched } = observation;
   const change = latched.operation?.memberId === undefined ? undefined : latched.operation;
   if (pods.length > 0) {
-    const message = `${pods.map((pod) => pod.name).join(", ")} still to stop`;
+    const message = `waiting for ${pods.map((pod) => pod.name).join(", ")} to stop`;
     return wait("Hibernating", message, RETRY_MS.pod, change ?? operation(observation, "Hibernate", cluster.name));
   }
-  const message = "spec.replicas is 0: no pods, all data are kept";
+  const message = "spec.replicas is 0: no pods are running, and the data is kept";
   return { step: { kind: "None" }, reason: "Hibernated", message, ...(change && { operation: change }) };
 }
 
@@ -37,9 +37,9 @@ function fallAsleep(observation: Quorate): Decision {
     ({ ordinal }) => claimAt(observation, ordinal)?.terminating !== true,
   );
   if (lasting.length >= majority(voters(observation).length)) {
-    const message = "spec.replicas is 0: the pods are stopped, all data are kept";
+    const message = "spec.replicas is 0: stopping the pods and keeping the data";
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Hibernating", message, hibernate);
   }
-  const message = "too many claims are being deleted: their disks last only as long as their pods";
+  const message = "cannot hibernate: too many PVCs are being deleted, and their data would be lost when the pods stop";
   return grow(observation) ?? repair(observation) ?? wait("MembershipBlocked", message, RETRY_MS.person, hibernate);
 }

@@ -7,7 +7,7 @@ export function pause({ cluster, latched }: Observation): Decision | undefined {
   return {
     step: { kind: "None" },
     reason: "Paused",
-    message: "spec.paused is true: nothing is changed until it is false",
+    message: "spec.paused is true: the operator makes no changes until it is false",
     ...(latched.operation && { operation: latched.operation }),
   };
 }

@@ -24,7 +24,10 @@ export function recover(observation: Observation, course: Decision): Decision {
   if (recovery?.isCurrent !== true || !isStuck || serves(observation)) return course;
   if (cluster.wanted === 0) return blocked(observation, "spec.replicas is 0");
   if (majoritySurvives(observation))
-    return blocked(observation, "a majority of the members runs, and nothing is lost if they reach each other");
+    return blocked(
+      observation,
+      "a majority of the members is running, and no data is lost if they can reach each other",
+    );
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, noSurvivor(observation, recovery));
   return backUp(observation, recovery) ?? awaitStarting(observation) ?? begin(observation, chosen);
@@ -32,16 +35,16 @@ export function recover(observation: Observation, course: Decision): Decision {
 
 function noSurvivor(observation: Observation, { member }: Recovery): string {
   const pod = observation.pods.find(({ name }) => name === member);
-  return `${member} is not a survivor: ${pod ? complaint(observation, pod.ordinal) : "there is no such pod"}`;
+  return `${member} is not a surviving member: ${pod ? complaint(observation, pod.ordinal) : "the pod does not exist"}`;
 }
 
 /** Learners too: one may have writes that no surviving voter has. One after the other: a store on a volume may have room for one Job only. */
 function backUp(observation: Observation, { backups }: Recovery): Decision | undefined {
   const inFlight = observation.latched.operation;
-  const again = "raise spec.recovery.attempt to take new snapshots";
+  const again = "increase spec.recovery.attempt to take new snapshots";
   for (const { name, ordinal, process } of runningMembers(observation)) {
     const backup = backups.find((each) => each.ordinal === ordinal);
-    const message = `${name} is backed up before anything is stopped`;
+    const message = `backing up ${name} before stopping any pod`;
     // What was in flight keeps its phase: it goes on if the quorum returns.
     if (!backup)
       return {
@@ -54,7 +57,7 @@ function backUp(observation: Observation, { backups }: Recovery): Decision | und
       return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${again}`);
     // The quorum was back between two looks.
     if (backup.revision < process.revision)
-      return blocked(observation, `${name} has taken writes since EtcdBackup ${backup.name}; ${again}`);
+      return blocked(observation, `${name} has accepted writes since EtcdBackup ${backup.name}; ${again}`);
   }
   return undefined;
 }
@@ -71,7 +74,7 @@ function awaitStarting({ pods, latched, nowMs }: Observation): Decision | undefi
 }
 
 function begin(observation: Observation, { name, ordinal, process }: Survivor): Decision {
-  const message = `the cluster is rebuilt from revision ${String(process.revision)} of ${name}: all pods are stopped first`;
+  const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name}: stopping all pods first`;
   const founding = operation(observation, "Bootstrap", podName(observation.cluster.name, 0));
   const volumes = unreadVolumes(observation);
   const step = { kind: "BeginReplacement", survivor: ordinal, ...(volumes.length > 0 && { volumes }) } as const;
@@ -79,5 +82,5 @@ function begin(observation: Observation, { name, ordinal, process }: Survivor): 
 }
 
 function blocked({ latched }: Observation, why: string): Decision {
-  return wait("RecoveryBlocked", `the recovery cannot begin: ${why}`, RETRY_MS.pod, latched.operation);
+  return wait("RecoveryBlocked", `the recovery cannot start: ${why}`, RETRY_MS.pod, latched.operation);
 }

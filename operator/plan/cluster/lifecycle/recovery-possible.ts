@@ -24,21 +24,20 @@ export function recoveryPossible(
 ): ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason } {
   const type = "RecoveryPossible";
   const lostAt = quorumLostAt(observation, decision);
-  if (lostAt === undefined)
-    return { type, status: "False", reason: "QuorumHealthy", message: "there is nothing to recover from" };
+  if (lostAt === undefined) return { type, status: "False", reason: "QuorumHealthy", message: "no recovery is needed" };
   if (observation.replacement?.begun)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
   const all = survivors(observation);
   const [best] = all;
   if (!best) return { type, status: "False", reason: "NoSurvivor", message: noSurvivor(observation) };
   if (majoritySurvives(observation)) {
-    const message = `${all.map(({ name }) => name).join(", ")} run: they are to find each other, and nothing is lost`;
+    const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
   }
   const sentences = [
     ...all.map((survivor) => describe(observation, survivor, lostAt)),
-    ...(observation.recovery?.isCurrent === false ? ["spec.recovery is about another outage and is ignored"] : []),
-    `If the others cannot come back, write spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
+    ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
+    `If the other members cannot return, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}", storeRef: {name: STORE}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
@@ -47,8 +46,8 @@ function noSurvivor(observation: Observation): string {
   const silent = observation.pods.filter((pod) => !hasFreshVolume(pod)).map(({ ordinal }) => ordinal);
   const complaints = [...silent, ...ordinalsWithoutPod(observation)].map((ordinal) => complaint(observation, ordinal));
   return complaints.length === 0
-    ? "no volume has a member's data: restore a backup in place"
-    : `no member says what it has yet. Its data may be there: ${complaints.join("; ")}`;
+    ? "no volume holds member data: restore a backup in place"
+    : `no member has reported its data yet. The data may still exist: ${complaints.join("; ")}`;
 }
 
 /** Revisions are recorded once a minute, so the loss that is known is a lower bound. */
@@ -57,8 +56,5 @@ function describe(observation: Observation, { name, process }: Survivor, lostAt:
   const known = [...members, ...runningMembers(observation).map((each) => each.process)];
   const behind = Math.max(...known.map(({ revision = 0 }) => revision)) - process.revision;
   const contact = members.find((row) => row.name === name)?.lastContactTime ?? lostAt;
-  return (
-    `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; ` +
-    `later revisions would be lost (${behind > 0 ? `at least ${String(behind)}` : "none was seen"})`
-  );
+  return `${name} has revision ${String(process.revision)}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${behind > 0 ? `at least ${String(behind)}` : "none observed"})`;
 }

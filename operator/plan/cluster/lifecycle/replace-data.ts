@@ -23,7 +23,7 @@ export function replaceData(
   const { replacement, latched } = observation;
   if (!replacement) return undefined;
   if (begins(observation)) {
-    const message = "an EtcdRestore gives this cluster other data: its pods are stopped first";
+    const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
     return act({ kind: "BeginReplacement" }, "RestoringVolume", message, replacing(observation));
   }
   if (!replacement.begun) return undefined;
@@ -58,14 +58,14 @@ function isLost(observation: Observation): boolean {
 /** The volumes are as they were: what was made beside the data goes when the member serves that has them. */
 function giveBack(observation: Observation): Decision {
   const { filling, pods, statefulSet, cluster } = observation;
-  const back = "the restore is given up, and the cluster goes on with the data that it had";
+  const back = "the restore was aborted, and the cluster resumes with its previous data";
   const resuming = operation(observation, "Resume", cluster.name);
   if (filling && filling.job.kind !== "Missing" && filling.job.kind !== "Terminating")
     return act({ kind: "DeleteRestoreJob" }, "RestoreFailed", back, resuming);
   if ((statefulSet?.replicas ?? 0) > 0)
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoreFailed", back, resuming);
   if (pods.length > 0 || filling?.job.kind === "Terminating")
-    return wait("RestoreFailed", `${back} when its last pod has stopped`, RETRY_MS.pod, resuming);
+    return wait("RestoreFailed", `${back} once its last pod has stopped`, RETRY_MS.pod, resuming);
   return act({ kind: "AbandonReplacement" }, "RestoreFailed", back, resuming);
 }
 
@@ -73,7 +73,7 @@ function giveBack(observation: Observation): Decision {
 function stopFormer(observation: Observation): Decision | undefined {
   const former = observation.pods.filter(({ isFormer }) => isFormer === true).map(({ name }) => name);
   if (former.length === 0) return undefined;
-  const message = `${former.join(", ")} with the former data ${former.length === 1 ? "is" : "are"} stopped`;
+  const message = `stopping the pods that run with the previous data: ${former.join(", ")}`;
   return (observation.statefulSet?.replicas ?? 0) > 0
     ? act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, replacing(observation))
     : wait("RestoringVolume", message, RETRY_MS.pod, replacing(observation));
@@ -84,11 +84,16 @@ function clearAway(observation: Observation, course: (observation: Observation) 
   const left = observation.claims.filter(({ ordinal }) => ordinal > 0);
   if (!hasQuorum(observation)) return course(alone(observation));
   if (left.length === 0)
-    return act({ kind: "EndReplacement" }, "RestoringVolume", "the restored data serve", replacing(observation));
+    return act(
+      { kind: "EndReplacement" },
+      "RestoringVolume",
+      "the cluster is serving the restored data",
+      replacing(observation),
+    );
   const decision = course({ ...alone(observation), claims: observation.claims });
   if (decision.step.kind !== "None") return decision;
   const names = left.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
-  const message = `the restored data serve; ${names} with the former ones still to go`;
+  const message = `the cluster is serving the restored data; waiting for the deletion of the old PVCs: ${names}`;
   return wait("RestoringVolume", message, RETRY_MS.pod, replacing(observation));
 }
 

@@ -25,7 +25,7 @@ export function restartOutdated(
       survivesRestart(observation, candidate),
   );
   if (!pod) return undefined;
-  const message = `${pod.name} is out of date and does not do its part: it is restarted first`;
+  const message = `restarting ${pod.name} first, because it is outdated and unhealthy`;
   const rolling = { ...(inFlight ?? operation(observation, "Rollout", pod.name)), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }

@@ -21,7 +21,7 @@ const SLOW_START_MS = 600_000;
 export function rollout(observation: Quorate): Decision | undefined {
   const { statefulSet, latched } = observation;
   if (!statefulSet?.templateObserved) {
-    const message = "the StatefulSet controller has yet to see the template of now";
+    const message = "waiting for the StatefulSet controller to observe the current pod template";
     return wait("RolloutInProgress", message, RETRY_MS.process, latched.operation);
   }
   const outdated = voters(observation).flatMap((voter) => {
@@ -51,7 +51,7 @@ function halt(observation: Quorate): Decision | undefined {
   const pod = podAt(observation, sick.ordinal);
   const isStalled =
     nowMs - troubledSinceMs(observation, sick.ordinal) >= (pod && isStarting(pod) ? SLOW_START_MS : STALLED_AFTER_MS);
-  const message = `the rollout ${isStalled ? "is halted" : "waits"}: ${complaint(observation, sick.ordinal)}`;
+  const message = `the rollout is ${isStalled ? "stalled" : "waiting"}: ${complaint(observation, sick.ordinal)}`;
   return wait(isStalled ? "RolloutStalled" : "RolloutInProgress", message, RETRY_MS.process, inFlight);
 }
 
@@ -77,11 +77,13 @@ function restartNext(observation: Quorate, outdated: readonly Outdated[]): Decis
   const { voter, pod } = next;
   const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
   if (!survivesRestart(observation, pod)) {
-    const message = `${pod.name} is out of date, but its claim is being deleted: a restart would lose the only disk left`;
+    const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
     return wait("RolloutBlocked", message, RETRY_MS.person, rolling);
   }
   const handOver = moveLeader(observation, voter.id, "RolloutInProgress", rolling);
   if (handOver) return handOver;
-  const message = `${pod.name} is restarted with the template of now, ${String(outdated.length - 1)} to go`;
+  const others = outdated.length - 1;
+  const remaining = others === 1 ? "1 pod remains" : `${String(others)} pods remain`;
+  const message = `restarting ${pod.name} with the current pod template; ${remaining}`;
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }

@@ -13,8 +13,6 @@ export function clusterIdentity({ pods, latched }: Observation): Decision | unde
   const ours = latched.clusterId ?? running[0]?.id;
   const stranger = running.find(({ id }) => id !== ours);
   if (ours === undefined || !stranger) return undefined;
-  const message =
-    `${stranger.name} runs as part of cluster ${stranger.id}, but this is cluster ${ours}: ` +
-    "nothing is touched until a person has found out which one holds the data";
+  const message = `${stranger.name} belongs to cluster ${stranger.id}, but this is cluster ${ours}: the operator makes no changes until you determine which cluster holds the data`;
   return wait("ClusterIDMismatch", message, RETRY_MS.person, latched.operation);
 }

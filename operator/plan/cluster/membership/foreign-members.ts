@@ -13,7 +13,7 @@ export function foreignChanges(observation: Quorate): Decision | undefined {
   const ordinals = voters(observation).map((voter) => voter.ordinal);
   const shared = ordinals.find((ordinal, at) => ordinal !== undefined && ordinals.indexOf(ordinal) !== at);
   if (shared === undefined) return undefined;
-  const message = `the cluster has yet to leave the joint configuration that replaces ${podName(cluster.name, shared)}`;
+  const message = `waiting for the cluster to leave the joint configuration that replaces ${podName(cluster.name, shared)}`;
   return wait("ReplacingMember", message, RETRY_MS.process, latched.operation);
 }
 
@@ -27,8 +27,6 @@ export function foreignMembers(observation: Quorate): Decision | undefined {
 }
 
 function foreign({ latched, cluster }: Quorate, { id, name }: Member): Decision {
-  const message =
-    `member ${id} (${name === "" ? "unnamed" : name}) has a peer URL that is no pod of ` +
-    `StatefulSet ${cluster.name}: remove it with etcdctl member remove, the operator did not add it`;
+  const message = `member ${id} (${name === "" ? "unnamed" : name}) was not added by the operator, and its peer URL matches no pod of StatefulSet ${cluster.name}: remove it with etcdctl member remove`;
   return wait("ForeignMember", message, RETRY_MS.person, latched.operation);
 }

@@ -15,13 +15,13 @@ export function join(observation: Quorate): Decision | undefined {
   if (ordinal === undefined) return waitForPod(observation, lowest);
   const name = podName(observation.cluster.name, ordinal);
   if (!keepsQuorumWithOneMore(observation)) {
-    const message = `${name} waits to join: with one more voter the healthy ones would be no majority`;
+    const message = `${name} cannot join yet: with one more voter, the healthy voters would not be a majority`;
     // A dead voter that is to leave anyway may be the one that is in the way.
     return (
       leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operation(observation, "ScaleUp", name))
     );
   }
-  const message = `${name} is added as a learner`;
+  const message = `adding ${name} as a learner`;
   return act({ kind: "AddLearner", ordinal }, "ScalingUp", message, nextAttempt(observation, "ScaleUp", name));
 }
 

@@ -53,15 +53,18 @@ function operationOf({ observation, joining, name, replaced }: Arrival): Operati
 function giveUp(arrival: Arrival, inFlight: Operation): Decision | undefined {
   const { observation, joining, ordinal, name, replaced, pod } = arrival;
   const remove = (reason: "ScalingDown" | "LearnerCatchingUp" | "LearnerStuck", why: string): Decision =>
-    act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `${name} is removed: ${why}`, inFlight);
-  if (ordinal >= observation.cluster.wanted) return remove("ScalingDown", "it is not wanted any more");
+    act({ kind: "RemoveMember", memberId: joining.id, ordinal }, reason, `removing ${name}: ${why}`, inFlight);
+  if (ordinal >= observation.cluster.wanted) return remove("ScalingDown", "spec.replicas no longer includes it");
   if (replaced && pod && dataOf(pod) === replaced.id) {
-    return remove("LearnerCatchingUp", "the member that it was to replace has its disk");
+    return remove("LearnerCatchingUp", "the member that it was replacing still has its disk");
   }
   if (pod && lostItsDisk(joining, pod, inFlight))
-    return remove("LearnerCatchingUp", "it lost its disk before it had a vote");
+    return remove("LearnerCatchingUp", "it lost its disk before it was promoted");
   if (isOverdue(arrival, inFlight)) {
-    return remove("LearnerStuck", `it has not caught up ${since(inFlight.startedMs)}, which is 10 minutes or more`);
+    return remove(
+      "LearnerStuck",
+      `it has not caught up ${since(inFlight.startedMs)}, which exceeds the limit of 10 minutes`,
+    );
   }
   return undefined;
 }
@@ -89,11 +92,11 @@ function goOn(arrival: Arrival, inFlight: Operation): Decision {
   const isOutdated = observation.statefulSet?.templateObserved === true && !pod.upToDate;
   const isFresh = hasFreshVolume(pod);
   if (isOutdated || (isFresh && claimAt(observation, ordinal)?.terminating === true)) {
-    const message = `${name} is restarted before it joins: its ${isOutdated ? "template" : "claim"} is out of date`;
+    const message = `restarting ${name} before it joins: ${isOutdated ? "its pod template is outdated" : "its PVC is being deleted"}`;
     return act({ kind: "DeletePod", name, uid: pod.uid }, "LearnerCatchingUp", message, inFlight);
   }
   if (isFresh) {
-    const message = `${name} joins as learner ${joining.id}`;
+    const message = `${name} is joining as learner ${joining.id}`;
     const step = { kind: "GrantJoin", pod: name, podUid: pod.uid, memberId: joining.id } as const;
     return act(step, "LearnerCatchingUp", message, { ...inFlight, podUid: pod.uid });
   }
@@ -102,14 +105,14 @@ function goOn(arrival: Arrival, inFlight: Operation): Decision {
 
 /** The server knows whether it has caught up, and refuses until then. */
 function giveVote({ joining, ordinal, name, replaced }: Arrival, inFlight: Operation): Decision {
-  const message = `${name} catches up ${since(inFlight.startedMs)}, then it votes`;
+  const message = `${name} has been catching up ${since(inFlight.startedMs)}, and will then be promoted`;
   if (!replaced) {
     return act({ kind: "Promote", memberId: joining.id, ordinal }, "LearnerCatchingUp", message, inFlight);
   }
   return act(
     { kind: "FinishReplace", memberId: replaced.id, successorId: joining.id, ordinal },
     "ReplacingMember",
-    `${message} in place of ${replaced.id}`,
+    `${message} to replace ${replaced.id}`,
     inFlight,
   );
 }

@@ -23,7 +23,7 @@ export function leave(observation: Quorate): Decision | undefined {
   const name = podName(observation.cluster.name, (leaver ?? highest).ordinal);
   const leaving = operation(observation, "ScaleDown", name);
   if (!leaver) {
-    const message = `${name} is to leave, but without it the healthy voters would be no majority`;
+    const message = `cannot remove ${name} yet: without it, the healthy voters would not be a majority`;
     return wait("MembershipBlocked", message, RETRY_MS.pod, leaving);
   }
   const handOver = moveLeader(observation, leaver.id, "ScalingDown", leaving);
@@ -37,5 +37,5 @@ export function leave(observation: Quorate): Decision | undefined {
       leaving,
     );
   const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
-  return act(step, "ScalingDown", `${name} leaves the cluster`, { ...leaving, memberId: leaver.id });
+  return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: leaver.id });
 }

@@ -21,11 +21,11 @@ export function moveLeader(
   const outgoing = healthy.find((voter) => voter.id === from);
   if (!outgoing) return undefined;
   const leader = leaderOf(observation);
-  if (!leader) return wait(reason, "nobody is known to lead at the moment", RETRY_MS.process, inFlight);
+  if (!leader) return wait(reason, "waiting for a leader to be elected", RETRY_MS.process, inFlight);
   if (leader.id !== from) return undefined;
   const heir = heirOf(observation, from);
   if (!heir) return undefined;
-  const message = `leadership moves from ${memberName(observation, outgoing)} to ${memberName(observation, heir)}`;
+  const message = `transferring leadership from ${memberName(observation, outgoing)} to ${memberName(observation, heir)}`;
   return act({ kind: "MoveLeader", from: names(outgoing), to: names(heir) }, reason, message, inFlight);
 }
 

@@ -34,7 +34,7 @@ function growToMembers(observation: Observation): Decision | undefined {
   if ((statefulSet?.replicas ?? 0) >= existing) return undefined;
   const isAsleep = latched.operation === undefined || latched.operation.type === "Hibernate";
   const inFlight = isAsleep ? operation(observation, "Resume", cluster.name) : latched.operation;
-  const message = `the StatefulSet is scaled to ${String(existing)} replicas, one for each member that there is`;
+  const message = `scaling the StatefulSet to ${String(existing)} replicas, one for each existing member`;
   return act({ kind: "ScaleStatefulSet", replicas: existing }, "Resuming", message, inFlight);
 }
 
@@ -82,7 +82,7 @@ function describe(observation: Observation): string {
   const size = voters(observation).length;
   const count =
     size === 0
-      ? "no member answers with a quorum behind it"
+      ? "no member can reach a quorum"
       : `${String(healthyVoters(observation).length)} of ${String(size)} voters are healthy, ${String(majority(size))} are needed`;
   const silent =
     size === 0
@@ -94,12 +94,12 @@ function describe(observation: Observation): string {
   const complaints = silent.flatMap(({ ordinal }) => {
     return ordinal === undefined ? [] : [complaint(observation, ordinal) + adviceOn(podAt(observation, ordinal))];
   });
-  return [`${count}; nothing is deleted or removed meanwhile`, ...complaints].join("; ");
+  return [`${count}; no member or PVC is removed until the quorum returns`, ...complaints].join("; ");
 }
 
 /** Suggests restarting an outdated pod. The quorum may depend on it, but only a person knows if a restart is safe. */
 function adviceOn(pod: Pod | undefined): string {
   return pod === undefined || pod.upToDate || pod.ready
     ? ""
-    : ` and is out of date (to restart it with the template of now: kubectl delete pod ${pod.name})`;
+    : ` and is outdated (to restart it with the current pod template: kubectl delete pod ${pod.name})`;
 }

@@ -18,10 +18,10 @@ export function holdsRemovedData({ members }: Quorate, pod: Pod): boolean {
 export function recycle(observation: Quorate, pod: Pod, inFlight: Operation): Decision {
   const claim = claimAt(observation, pod.ordinal);
   if (claim && !claim.isOurs) {
-    const message = `${pod.name} has a claim that is not this cluster's: it is not touched`;
+    const message = `the PVC of ${pod.name} does not belong to this cluster: the operator leaves it unchanged`;
     return wait("ForeignVolume", message, RETRY_MS.person, inFlight);
   }
-  const message = `${pod.name} has the data of a member that was removed: it gets a new volume`;
+  const message = `${pod.name} holds the data of a removed member: replacing its volume`;
   if (claim && !claim.terminating) {
     return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "RemovedMember", message, inFlight);
   }

@@ -66,7 +66,7 @@ function replaceLostVoter(observation: Quorate): Decision | undefined {
   for (const { id, ordinal = Infinity } of voters(observation)) {
     const pod = podAt(observation, ordinal);
     if (ordinal >= observation.cluster.wanted || !pod || pod.terminating || !hasFreshVolume(pod)) continue;
-    const message = `${pod.name} lost its disk: a new member takes the place of ${id}`;
+    const message = `${pod.name} lost its disk: replacing member ${id} with a new member`;
     const replacing = nextAttempt(observation, "Replace", pod.name);
     return act({ kind: "StartReplace", memberId: id, ordinal }, "ReplacingMember", message, replacing);
   }

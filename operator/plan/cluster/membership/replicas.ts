@@ -31,7 +31,7 @@ export function grow(observation: Quorate): Decision | undefined {
   const needed = Math.min(neededReplicas(observation), mostReplicas(observation));
   const replicas = observation.statefulSet?.replicas ?? 0;
   if (replicas >= needed) return undefined;
-  const message = `${String(needed)} pods are needed, the StatefulSet has ${String(replicas)}`;
+  const message = `scaling the StatefulSet from ${String(replicas)} to ${String(needed)} replicas`;
   const growing = operation(observation, "ScaleUp", podName(observation.cluster.name, replicas));
   const decision = act({ kind: "ScaleStatefulSet", replicas: needed }, "ScalingUp", message, growing);
   const inFlight = observation.latched.operation;
@@ -51,11 +51,11 @@ export function shrink(observation: Quorate): Decision | undefined {
   if (last) {
     const name = podName(observation.cluster.name, last.ordinal);
     const leaving = operation(observation, "ScaleDown", name);
-    const message = `${name} is no member: its claim is deleted`;
+    const message = `deleting the PVC of ${name}, which is not a member`;
     return act({ kind: "DeleteClaim", ordinal: last.ordinal, uid: last.uid }, "ScalingDown", message, leaving);
   }
   if (!statefulSet || statefulSet.replicas <= needed) return undefined;
   const leaving = operation(observation, "ScaleDown", podName(observation.cluster.name, needed));
-  const message = `${String(needed)} pods are needed, the StatefulSet has ${String(statefulSet.replicas)}`;
+  const message = `scaling the StatefulSet from ${String(statefulSet.replicas)} to ${String(needed)} replicas`;
   return act({ kind: "ScaleStatefulSet", replicas: needed }, "ScalingDown", message, leaving);
 }

@@ -76,22 +76,22 @@ function available(observation: Observation): Update {
   );
   if (isAsleep(observation)) return { type, status: "False", reason: "Hibernated", message: ASLEEP };
   if (observation.latched.clusterId === undefined && readers.length === 0)
-    return { type, status: "False", reason: "NotFounded", message: "the cluster has no first member yet" };
+    return { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" };
   const full = readers.find(
     ({ process }) => process.kind === "Running" && process.errors.some((error) => error.includes("NOSPACE")),
   );
   if (full) {
-    const message = `${full.name} has reached spec.server.quotaBackendBytes: compact and defragment, or raise it, then disarm the alarm (etcdctl alarm disarm)`;
+    const message = `${full.name} has reached spec.server.quotaBackendBytes: compact and defragment, or increase the quota, then run etcdctl alarm disarm`;
     return { type, status: "False", reason: "NoSpace", message };
   }
   if (readers.length > 0) {
-    const message = `a linearizable read succeeds on ${readers.map(({ name }) => name).join(", ")}`;
+    const message = `linearizable reads succeed on ${readers.map(({ name }) => name).join(", ")}`;
     return { type, status: "True", reason: "ClusterAvailable", message };
   }
   const quorum = quorumHealthy(observation);
   if (quorum.status === "False") return { ...quorum, type };
   const reason = leaderOf(observation) ? "MemberUnhealthy" : "NoLeader";
-  return { type, status: "False", reason, message: "no member answers a linearizable read" };
+  return { type, status: "False", reason, message: "no member serves linearizable reads" };
 }
 
 function isLearner(process: Process): boolean {
@@ -124,13 +124,13 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
   if (isAwake && sick.length > 0) {
     const complaints = sick.map(({ id, ordinal }) =>
-      ordinal === undefined ? `member ${id} is no pod of this cluster` : complaint(observation, ordinal),
+      ordinal === undefined ? `member ${id} is not a pod of this cluster` : complaint(observation, ordinal),
     );
     return { type, status: "True", reason: "MemberUnhealthy", message: complaints.join("; ") };
   }
   const refusal = refused(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
-  return { type, status: "False", reason: "AllMembersHealthy", message: "every member that there is does its part" };
+  return { type, status: "False", reason: "AllMembersHealthy", message: "all members are healthy" };
 }
 
 function refused(
@@ -150,11 +150,11 @@ function quorumHealthy(observation: Observation): Update {
     return { type, status: "True", reason: "QuorumHealthy", message: quorumText(observation) };
   const serving = servingBehindLogin(observation);
   if (serving.length > 0) {
-    const message = `a quorum agrees on a read through ${serving.join(", ")}`;
+    const message = `a quorum confirms reads through ${serving.join(", ")}`;
     return { type, status: "True", reason: "QuorumHealthy", message };
   }
   return observation.latched.clusterId === undefined
-    ? { type, status: "False", reason: "NotFounded", message: "the cluster has no first member yet" }
+    ? { type, status: "False", reason: "NotFounded", message: "the cluster is not bootstrapped yet" }
     : { type, status: "False", reason: "QuorumLost", message: quorumText(observation) };
 }
 
@@ -164,10 +164,10 @@ function quorumText(observation: Observation): string {
   const silent = observation.pods
     .filter(({ process }) => process.kind !== "Running")
     .map(({ ordinal }) => complaint(observation, ordinal));
-  return ["no member answers with a quorum behind it", ...silent].join("; ");
+  return ["no member can reach a quorum", ...silent].join("; ");
 }
 
-const ASLEEP = "spec.replicas is 0: no pods run, the data are kept";
+const ASLEEP = "spec.replicas is 0: no pods are running, and the data is kept";
 
 function isAsleep({ cluster, pods }: Observation): boolean {
   return cluster.wanted === 0 && pods.length === 0;
@@ -176,7 +176,7 @@ function isAsleep({ cluster, pods }: Observation): boolean {
 function hibernated(observation: Observation): Update {
   const type = "Hibernated";
   if (isAsleep(observation)) return { type, status: "True", reason: "Hibernated", message: ASLEEP };
-  return { type, status: "False", reason: "Running", message: "spec.replicas is not 0, or pods still run" };
+  return { type, status: "False", reason: "Running", message: "spec.replicas is not 0, or pods are still running" };
 }
 
 function paused({ cluster }: Observation): Update {
@@ -186,7 +186,7 @@ function paused({ cluster }: Observation): Update {
         type,
         status: "True",
         reason: "Paused",
-        message: "spec.paused is set: nothing is changed, the status is kept up to date",
+        message: "spec.paused is true: the operator only updates the status",
       }
     : { type, status: "False", reason: "NotPaused", message: "spec.paused is not set" };
 }

@@ -40,7 +40,7 @@ type Told = readonly [reason: EventReason, note: string];
 function sizeEvents({ cluster }: Observation, before: EtcdClusterStatus): readonly Told[] {
   const { wanted, generation } = cluster;
   if (wanted === 0 || wanted % 2 === 1 || before.observedGeneration === generation) return [];
-  const note = `${String(wanted)} members survive no more failures than ${String(wanted - 1)}: write an odd number`;
+  const note = `${String(wanted)} members tolerate no more failures than ${String(wanted - 1)}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
 }
 
@@ -55,13 +55,13 @@ function memberEvents(
   const joined = now.flatMap((row): readonly Told[] => {
     const earlier = before.find(({ name }) => name === row.name);
     if (!votes(row) || (earlier?.id === row.id && earlier && votes(earlier))) return [];
-    const votesNow = `${row.name}: member ${row.id ?? ""} votes`;
+    const votesNow = `${row.name}: member ${row.id ?? ""} became a voter`;
     if (earlier?.id !== undefined && earlier.id !== row.id && votes(earlier))
-      return [["MemberReplaced", `${votesNow} in the place of ${earlier.id}`]];
+      return [["MemberReplaced", `${votesNow}, replacing ${earlier.id}`]];
     // While the successor learns, the table shows it already, and no longer whom it replaces.
     const isSuccessor = operation?.type === "Replace" && operation.target === row.name;
     return isSuccessor
-      ? [["MemberReplaced", `${votesNow} in the place of the one whose disk was lost`]]
+      ? [["MemberReplaced", `${votesNow}, replacing the member that lost its disk`]]
       : [["MemberAdded", votesNow]];
   });
   const left = before.flatMap((row): readonly Told[] => {
@@ -132,7 +132,7 @@ function decisionEvents(
   const trouble = TROUBLES.find((each) => each === reason);
   if (trouble && isNewReason(trouble, before, now)) told.push([trouble, message]);
   if (before.operation?.type === "Rollout" && operation === undefined && reason === "AsWanted")
-    told.push(["RolloutCompleted", "every pod runs what the spec says"]);
+    told.push(["RolloutCompleted", "all pods run the current pod template"]);
   return told;
 }
 

@@ -42,7 +42,7 @@ test("a new cluster waits for Secrets that are meant for it, and then has those 
   const { members, operator } = BROUGHT;
   simulation.objects.create("clusters", etcdCluster({ ...SPEC, tls: { secrets: { members, operator } } }));
   await rest();
-  expect(told()).toContain("Secret members is not there, or has not the label kvorum.io/certificate-of=x");
+  expect(told()).toContain("Secret members does not exist or lacks the label kvorum.io/certificate-of=x");
   expect(simulation.objects.list("pods")).toEqual([]);
   await bring("members");
   await untilWell();
@@ -64,12 +64,16 @@ test("what is unfit is told and reaches no pod; what is renewed is taken without
   await founded();
   const [before, { everPods }] = [simulation.dataOf("x-kvorum-members"), simulation.nature];
   const rows: readonly (readonly [Name, Partial<CertificateRequest>, words: string])[] = [
-    ["members", { hosts: ["x-client", "x-0.x-peers.ns.svc"] }, "it does not name *.x-peers.ns.svc, x-client.ns.svc"],
+    [
+      "members",
+      { hosts: ["x-client", "x-0.x-peers.ns.svc"] },
+      "its subject alternative names lack *.x-peers.ns.svc, x-client.ns.svc",
+    ],
     ["members", { notAfter: new Date(Date.now() - 1000) }, "it expired at"],
     ["members", { isClientOnly: true }, "its extended key usage lacks server auth"],
-    ["members", { issuer: undefined }, "no self-signed authority in ca.crt vouches for it"],
-    ["operator", { subject: "CN=admin" }, 'its common name is "admin", and has to be "root"'],
-    ["connection", { subject: "CN=root" }, 'its common name "root" would open the peer ports'],
+    ["members", { issuer: undefined }, "it does not chain to a self-signed CA in ca.crt"],
+    ["operator", { subject: "CN=admin" }, 'its common name is "admin", but must be "root"'],
+    ["connection", { subject: "CN=root" }, 'its common name "root" would give applications access to the peer ports'],
   ];
   for (const [name, different, words] of rows) {
     await bring(name, first, different);

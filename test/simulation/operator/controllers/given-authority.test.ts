@@ -33,7 +33,7 @@ const told = (): string => JSON.stringify(simulation.cluster().status?.condition
 test("a cluster waits for the authority that it is to have, and takes none that is not meant for it", async () => {
   const authority = await bring({ "kvorum.io/authority-of": "y" });
   await simulation.lives({ tls: TLS });
-  expect(told()).toContain("Secret mine is not there, or has not the label kvorum.io/authority-of=x");
+  expect(told()).toContain("Secret mine does not exist or lacks the label kvorum.io/authority-of=x");
   expect(simulation.objects.find("secrets", "x-kvorum-authority")).toBeUndefined();
   simulation.objects.patch("secrets", "mine", { metadata: { labels: { "kvorum.io/authority-of": "x" } } });
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
@@ -69,7 +69,7 @@ function issue(uid: string): Promise<string | undefined> {
 test("an issuer is asked for an authority, and one that was left by a former cluster is not taken", async () => {
   await issue("former");
   await simulation.lives({ tls: BY_ISSUER });
-  expect(told()).toContain("Issuer company has not signed the cluster's authority yet");
+  expect(told()).toContain("Issuer company has not signed the cluster's CA yet");
   simulation.objects.delete("secrets", ISSUED);
   const authority = await issue(simulation.cluster().metadata.uid);
   await simulation.untilAtRest("members take TLS", () => simulation.cluster().status?.tls?.mode === "Required");
@@ -81,7 +81,7 @@ test("an issuer is asked for an authority, and one that was left by a former clu
 test("cert-manager is not sent to overwrite somebody else's Secret", async () => {
   await bring({}, { name: ISSUED });
   await simulation.lives({ tls: BY_ISSUER });
-  expect(told()).toContain(`Secret ${ISSUED} exists already`);
+  expect(told()).toContain(`Secret ${ISSUED} already exists`);
   expect(simulation.objects.list("certificates")).toEqual([]);
 });
 
@@ -89,6 +89,6 @@ test("without cert-manager the status says so, and the cluster is still looked a
   simulation.kube.refuse = ({ kind }) =>
     kind === "Certificate" ? new KubeError({ kind: "NotFound" }, "no such kind") : undefined;
   await simulation.lives({ tls: BY_ISSUER, replicas: 5 });
-  expect(told()).toContain("needs cert-manager");
+  expect(told()).toContain("requires cert-manager");
   expect(simulation.cluster().status?.voters).toBe(5);
 });

@@ -51,7 +51,7 @@ test.each([
     const told = notes.filter((note) => note.startsWith("FinalBackupFailed: "));
     expect(told).toHaveLength(1);
     expect(told[0]).toContain(words);
-    expect(told[0]).toContain("the claims are kept, delete them by hand if their data may go");
+    expect(told[0]).toContain("the PVCs are kept; delete them manually if you do not need their data");
   },
 );
 

@@ -59,7 +59,7 @@ test("a learner is said to be added when it is there, and once", async () => {
   });
   expect(learners).toEqual([4, 5]);
   const notes = events.filter(({ reason }) => reason === "LearnerAdded").map(({ note }) => note);
-  expect(notes.toSorted()).toEqual(["x-3 is added as a learner", "x-4 is added as a learner"]);
+  expect(notes.toSorted()).toEqual(["adding x-3 as a learner", "adding x-4 as a learner"]);
   const growth = events.map(({ reason }) => reason).filter((reason) => /Learner|Join|Member|Scaling/.test(reason));
   expect(growth).toEqual([
     "ScalingUp",
@@ -74,7 +74,7 @@ test("a learner is said to be added when it is there, and once", async () => {
 
 test("what the members do not take yet is logged once, and the condition says why", async () => {
   const { log, messages } = await told("three become five");
-  const refused = log.filter((line) => line.includes("do not take it yet"));
+  const refused = log.filter((line) => line.includes("does not accept the change yet"));
   expect(refused.length).toBeGreaterThan(0);
   expect(new Set(refused.map((line) => line.replace(/^\S+ /, ""))).size).toBe(refused.length);
   expect(messages.some((message) => message.includes("unhealthy cluster"))).toBe(true);

@@ -129,7 +129,7 @@ describe("a deletion", () => {
       simulation.nature.jobs.volumeFailure = failure;
       await deleteCluster("foreground");
       expect(uidsOf("claims")).toEqual(claims);
-      expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringMatching(/block 7 is bad.*the claims are kept/)]);
+      expect(eventsOf("FinalBackupFailed")).toEqual([expect.stringMatching(/block 7 is bad.*the PVCs are kept/)]);
     },
   );
 

@@ -52,7 +52,7 @@ test("an application's ConfigMap with the name of ours stays as it is: that is a
   await simulation.untilAtRest("the cluster is well", isWell);
   expect(simulation.objects.get("configMaps", "x-connection")["data"]).toEqual({ mine: "1" });
   const { note } = events.find(({ reason }) => reason === "ForeignObject") ?? {};
-  expect(note).toContain("ConfigMap x-connection exists already and does not belong to this EtcdCluster");
+  expect(note).toContain("ConfigMap x-connection already exists and does not belong to this EtcdCluster");
   const reasons = simulation.cluster().status?.conditions?.map(({ reason }) => reason);
   expect(reasons).not.toContain("ForeignObject");
 });
@@ -65,7 +65,7 @@ test.each<[kind: Resource, name: string, words: string]>([
 ])("%s %s of an application are not touched: the cluster says what clashes, and waits", async (kind, name, words) => {
   const theirs = application(kind, name, kind === "statefulSets" ? { spec: { replicas: 0 } } : {});
   simulation.objects.create("clusters", etcdCluster({ replicas: 3, ...PLAIN }));
-  const sentence = `${words} exists already and does not belong to this EtcdCluster, so it is not touched`;
+  const sentence = `${words} already exists and does not belong to this EtcdCluster, so the operator leaves it unchanged`;
   await simulation.untilAtRest("it is told", () => progressing()?.reason === "ForeignObject");
   expect(progressing()).toMatchObject({ status: "False", message: expect.stringContaining(sentence) as string });
   expect(events.find(({ reason }) => reason === "ForeignObject")?.note).toContain(sentence);

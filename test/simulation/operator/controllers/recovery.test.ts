@@ -28,7 +28,7 @@ test("a request that is left in the spec does nothing in the next outage, and a 
   const { clusterID, quorumLostAt } = status();
   expect(quorumLostAt).toBeUndefined();
   await loseQuorum(simulation);
-  expect(condition("RecoveryPossible")?.message).toContain("spec.recovery is about another outage");
+  expect(condition("RecoveryPossible")?.message).toContain("spec.recovery refers to a different outage");
   expect([status().clusterID, simulation.nature.jobs.everStored]).toEqual([clusterID, 1]);
   await recover();
   expect(status().clusterID).not.toBe(clusterID);

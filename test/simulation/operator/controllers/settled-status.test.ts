@@ -43,7 +43,7 @@ describe.each([0.25, 1, 20])("with %d happenings between two turns of the operat
 
 test("the log calls a deletion a deletion", async () => {
   await simulation.lives({ replicas: 2 });
-  expect(simulation.log.join("\n")).toContain("Secret x-kvorum-member-2 is deleted");
+  expect(simulation.log.join("\n")).toContain("deleting Secret x-kvorum-member-2");
 });
 
 test("a new operator does not call a cluster ready whose objects it has yet to change", async () => {

@@ -89,7 +89,7 @@ test("authentication needs no word about TLS in a new cluster, and says what is 
   await healthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...PLAIN });
   await simulation.lives({ tls: null, auth: { enabled: true } });
   expect([isOn(), progressing()?.reason]).toEqual([false, "TlsNeeded"]);
-  expect(progressing()?.message).toContain("write spec.tls.mode: Required");
+  expect(progressing()?.message).toContain("set spec.tls.mode to Required");
   // Each question is an entry in the members' log.
   const before = simulation.members.calls.length;
   await simulation.lives({});

@@ -121,6 +121,6 @@ test.each(["authority", "member-0", "member-2", "operator"])(
     await simulation.lives({ replicas: 5, tls: { mode: "Required" } });
     expect(simulation.objects.get("secrets", name)).toMatchObject({ data });
     expect(modes()).toEqual(Array.from({ length: 5 }, () => "Disabled"));
-    expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain(`Secret ${name} exists already`);
+    expect(JSON.stringify(simulation.cluster().status?.conditions)).toContain(`Secret ${name} already exists`);
   },
 );

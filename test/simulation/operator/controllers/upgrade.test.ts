@@ -70,7 +70,7 @@ test("a release that does not start harms one cluster; the others say what they 
     expect(progressing(name)).toMatchObject({
       status: "True",
       reason: "UpgradeWaiting",
-      message: expect.stringContaining("it is the turn of ns/x") as string,
+      message: expect.stringContaining("one cluster at a time: waiting for ns/x") as string,
     });
   // Back to the old release: nothing else was touched, and x heals.
   await simulation.upgrade("localhost/kvorum:dev");

@@ -94,12 +94,14 @@ test("without the right key a restore says what to do, and leaves the volume as 
   await expect(restore()).rejects.toMatchObject({
     code: "KeyNotFound",
     message: expect.stringMatching(
-      `is encrypted for ${encryptedFor}: name the Secret with its key in spec.encryption.keySecretRef of the store$`,
+      `is encrypted for ${encryptedFor}: set the store's spec.encryption.keySecretRef to the Secret that holds its key$`,
     ) as string,
   });
   await expect(restore(keyFileOf(await generateX25519Identity()))).rejects.toMatchObject({
     code: "KeyNotFound",
-    message: expect.stringMatching(/no key of the store opens it: add its key to key.txt in the Secret/) as string,
+    message: expect.stringMatching(
+      /none of the store's keys can decrypt it: append its key to key.txt in the store's encryption Secret/,
+    ) as string,
   });
   expect(readdirSync(data)).toEqual([]);
 });
@@ -111,13 +113,13 @@ test("the advice is not cut off behind a long key", async () => {
   const error: unknown = await verify().catch((reason: unknown) => reason);
   expect(failedResult(jobErrorOf(error)).error).toMatchObject({
     code: "KeyNotFound",
-    message: expect.stringMatching(/ for age1pq1.{20,40}….{8}: name the Secret .+ of the store$/) as string,
+    message: expect.stringMatching(/ for age1pq1.{20,40}….{8}: set the store's .+ that holds its key$/) as string,
   });
 });
 
 test.each([
-  ["-----BEGIN AGE ENCRYPTED FILE-----\nYWdl", /: encrypt it without -a/],
-  ["age-encryption.org/v1\n-> scrypt c2FsdA 18\n", /encrypt it for the store's key, with age -r$/],
+  ["-----BEGIN AGE ENCRYPTED FILE-----\nYWdl", /: encrypt it with age without -a/],
+  ["age-encryption.org/v1\n-> scrypt c2FsdA 18\n", /encrypt it for the store's key with age -r$/],
 ])("a file that somebody has encrypted by hand as %o is told apart from a damaged one", async (content, advice) => {
   const { file, verify } = fixture();
   writeFileSync(file, content);
@@ -164,7 +166,7 @@ test("what the age tool has encrypted is restored, too", async () => {
   writeFileSync(file, encrypted);
   await expect(verify(keyFile)).rejects.toMatchObject({
     code: "Damaged",
-    message: expect.stringMatching(/is damaged: it cannot be decrypted \(.+\); take another backup$/) as string,
+    message: expect.stringMatching(/is corrupt: it cannot be decrypted \(.+\); use another backup$/) as string,
   });
 });
 
@@ -178,7 +180,6 @@ test.each([
   const reading = encryptionKeys(testWorld(), keyFileOf(line));
   await expect(reading).rejects.toMatchObject({
     code: "StoreInvalid",
-    message:
-      "key.txt in the Secret of the store's encryption is no list of age keys: write into it what age-keygen prints",
+    message: "key.txt in the store's encryption Secret is not a list of age keys: set it to the output of age-keygen",
   });
 });

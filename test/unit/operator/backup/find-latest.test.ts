@@ -53,9 +53,9 @@ test.each([
   [
     "",
     undefined,
-    /there is no backup of EtcdCluster x of namespace ns in .*; correct namespace, clusterName and store/,
+    /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
   ],
-  ["u/a@01", "w", /with UID w in .*; there are some of u: correct clusterUID, or leave it out/],
+  ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
 ])("says what to correct if there is none", async (words, clusterUid, sentence) => {
   const store = await storeOf(words);
   await expect(findLatest(store, { ...X, clusterUid }, () => {})).rejects.toMatchObject({

@@ -27,7 +27,7 @@ test.each(["b", "s3://", "s3:///prefix", "http://b", "file://relative", "file://
 
 test("a store is described as a person would find it", async () => {
   const flags = { store: "s3://b/team-a/", s3Endpoint: "http://minio:9000" };
-  expect(await describe(flags)).toBe("bucket b at http://minio:9000 below team-a/");
+  expect(await describe(flags)).toBe("bucket b at http://minio:9000 under team-a/");
   expect(await describe({ store: "s3://b" })).toBe("bucket b");
   expect(await describe({ store: "file:///backups/etcd" })).toBe("volume at /backups/etcd");
   expect(uriOf(flags, "ns/x/snapshot.db")).toBe("s3://b/team-a/ns/x/snapshot.db");
@@ -45,11 +45,11 @@ test("keys are read from the files of the Secret, whatever an editor has put at 
 });
 
 test.each([
-  [{ accessKeyId: "id" }, "StoreRefused", /its Secret needs both accessKeyId and secretAccessKey, neither empty$/],
-  [{ secretAccessKey: "s" }, "StoreRefused", /needs both/],
-  [{ accessKeyId: "\n", secretAccessKey: "" }, "StoreRefused", /needs both/],
+  [{ accessKeyId: "id" }, "StoreRefused", /its Secret needs non-empty accessKeyId and secretAccessKey$/],
+  [{ secretAccessKey: "s" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
+  [{ accessKeyId: "\n", secretAccessKey: "" }, "StoreRefused", /needs non-empty accessKeyId and secretAccessKey/],
   // It may come with the next apply: that is waited for.
-  [{}, "ReferenceNotFound", /make the Secret that spec.s3.credentialsSecretRef of the store names$/],
+  [{}, "ReferenceNotFound", /create the Secret named in the store's spec.s3.credentialsSecretRef$/],
 ])("a Secret with %o is %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CredentialsFolder: mounted(files) }, testWorld());
   await expect(opening).rejects.toMatchObject({ code, message: expect.stringMatching(message) as string });
@@ -65,7 +65,7 @@ test("a Secret that is made a few minutes after its store is waited for", async 
     },
   });
   expect(await mountedCredentials(world, folder)).toEqual({ accessKeyId: "late", secretAccessKey: "late" });
-  expect(world.lines).toEqual([`waiting for ${folder}: the object that it comes from is not there yet`]);
+  expect(world.lines).toEqual([`waiting for ${folder}: its Secret or ConfigMap does not exist yet`]);
 });
 
 test("a private authority is trusted for the store that names it, and for no other", async () => {
@@ -80,14 +80,16 @@ test("a private authority is trusted for the store that names it, and for no oth
   const others = await openStore(flags, testWorld());
   await expect(others.head("k")).rejects.toMatchObject({
     fault: "Invalid",
-    message: expect.stringMatching(/; name the authority that signed it in the store's caCertificateRef$/) as string,
+    message: expect.stringMatching(
+      /; set the store's caCertificateRef to the CA that signed the server's certificate$/,
+    ) as string,
   });
   for (const store of [trusting, others]) store.close();
 });
 
 test.each([
-  [{}, "ReferenceNotFound", /make what spec.s3.caCertificateRef of the store names, with the key ca.crt$/],
-  [{ "ca.crt": "AAAA" }, "StoreInvalid", /^ca.crt of the store's authority is no certificate/],
+  [{}, "ReferenceNotFound", /create the object named in the store's spec.s3.caCertificateRef, with the key ca.crt$/],
+  [{ "ca.crt": "AAAA" }, "StoreInvalid", /^the store's ca.crt is not a valid certificate/],
 ])("an authority of %o is %s", async (files, code, message) => {
   const opening = openStore({ store: "s3://b", s3CaFile: join(mounted(files), "ca.crt") }, testWorld());
   await expect(opening).rejects.toMatchObject({ code, message: expect.stringMatching(message) as string });

@@ -113,62 +113,63 @@ const refusals: readonly Refusal[] = [
     what: "with one byte flipped",
     content: flipped,
     code: "Damaged",
-    sentence: new RegExp(`^${name} is damaged: its hash does not match its content; take another backup$`),
+    sentence: new RegExp(`^${name} is corrupt: its hash does not match its content; use another backup$`),
   },
   {
     what: "cut short",
     content: golden.subarray(0, 30_000),
     code: "Damaged",
-    sentence: /is damaged: it has 30000 bytes and no hash at its end; if it is whole, .*; take another backup$/,
+    sentence: /is corrupt: it has 30000 bytes and no trailing hash; either it is truncated .*; use another backup$/,
   },
   {
     what: "cut short by whole pages, with bytes that look like a hash",
     content: Buffer.concat([golden.subarray(0, 8192), golden.subarray(-32)]),
     code: "Damaged",
-    sentence: /is damaged: its hash does not match its content/,
+    sentence: /is corrupt: its hash does not match its content/,
   },
   {
     what: "without its hash",
     content: golden.subarray(0, -32),
     code: "Damaged",
-    sentence: /no hash at its end/,
+    sentence: /no trailing hash/,
   },
   {
     what: "that is not there",
     more: { key: "ns/x/uid/other/snapshot.db" },
     code: "BackupNotFound",
-    sentence: /^there is no ns\/x\/uid\/other\/snapshot.db in volume at .*; correct the key, or take another backup$/,
+    sentence: /^ns\/x\/uid\/other\/snapshot.db does not exist in volume at .*; correct the key, or use another backup$/,
   },
   {
     what: "that is a text",
     content: Buffer.from("not a database at all\n".repeat(4000)),
     code: "Foreign",
-    sentence: new RegExp(`^${name} is no snapshot of etcd or Kvorum; correct the key$`),
+    sentence: new RegExp(`^${name} is not an etcd or Kvorum snapshot; correct the key$`),
   },
-  { what: "that is empty", content: Buffer.alloc(0), code: "Foreign", sentence: /is no snapshot of etcd or Kvorum/ },
+  { what: "that is empty", content: Buffer.alloc(0), code: "Foreign", sentence: /is not an etcd or Kvorum snapshot/ },
   {
     what: "with another checksum than wanted",
     more: { sha256: "0".repeat(64) },
     code: "Damaged",
-    sentence: /is damaged: its SHA-256 is [0-9a-f]{64}, and should be 0{64}; take another backup$/,
+    sentence: /is corrupt: its SHA-256 is [0-9a-f]{64}, expected 0{64}; use another backup$/,
   },
   {
     what: "beside something that is no manifest",
     manifest: "hello",
     code: "Foreign",
-    sentence: /manifest.json in volume at .* is no manifest of a backup: it is no JSON object$/,
+    sentence: /manifest.json in volume at .* is not a backup manifest: it is not a JSON object$/,
   },
   {
     what: "of a later release",
     manifest: '{"formatVersion":2}',
     code: "Foreign",
-    sentence: /it has formatVersion 2, written by a newer release; restore it with that$/,
+    sentence: /it has formatVersion 2, written by a newer release; restore it with that release$/,
   },
   {
     what: "for which the volume is too small",
     world: { freeBytes: () => Promise.resolve(1_000_000) },
     code: "NoSpace",
-    sentence: /^no room to restore: 1000000 bytes are free in .*; make spec.storage.size of the new cluster larger$/,
+    sentence:
+      /^not enough disk space to restore: 1000000 bytes are free in .*; increase spec.storage.size of the new cluster$/,
   },
 ];
 
@@ -205,8 +206,8 @@ test("a store that is down leaves the volume as it was", async () => {
 });
 
 test.each([
-  ["data that nobody knows", "member", /holds member, which no restore has made; nothing was touched/],
-  ["something else", "photos", /holds photos, which no restore has made; nothing was touched/],
+  ["data that nobody knows", "member", /contains member, which was not created by a restore; nothing was changed/],
+  ["something else", "photos", /contains photos, which was not created by a restore; nothing was changed/],
 ])("a volume with %s is refused", async (_what, folder, sentence) => {
   const { data, restore } = fixture();
   mkdirSync(join(data, folder));

@@ -64,11 +64,11 @@ test("the sentence has the server's word and what to do", () => {
   const refusal = answer("InvalidAccessKeyId", 403, "The key id does not exist.");
   expect(storeErrorOf(refusal, about)).toHaveProperty(
     "message",
-    "bucket b at http://s3:9000: reading k failed (InvalidAccessKeyId: The key id does not exist.); check the keys in the store's Secret, or the role of its ServiceAccount",
+    "bucket b at http://s3:9000: reading k failed (InvalidAccessKeyId: The key id does not exist.); check the credentials in the store's Secret, or the role of its ServiceAccount",
   );
   expect(storeErrorOf(answer("NotFound", 404, "UnknownError"), about)).toHaveProperty(
     "message",
-    "bucket b at http://s3:9000: reading k failed (NotFound); correct the key, or take another backup",
+    "bucket b at http://s3:9000: reading k failed (NotFound); correct the key, or use another backup",
   );
 });
 

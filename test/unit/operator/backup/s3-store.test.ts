@@ -120,7 +120,7 @@ test("nothing is overwritten, and nothing is sent for it", async () => {
   const { store } = storeOf(fake);
   await expect(store.put("big", bigSource)).rejects.toMatchObject({
     fault: "AlreadyExists",
-    message: expect.stringContaining("big is there already; backups are never overwritten") as string,
+    message: expect.stringContaining("big already exists; backups are never overwritten") as string,
   });
   expect(operations(fake)).toEqual(["GetObject"]);
 });
@@ -162,7 +162,7 @@ test("a server that does not list uploads is no reason not to upload", async () 
   );
   const { store, lines } = storeOf(fake);
   await store.put("big", bigSource);
-  expect(lines[0]).toMatch(/^earlier uploads of big were not looked for/);
+  expect(lines[0]).toMatch(/^could not check for incomplete uploads of big/);
 });
 
 test("a source that fails ends the upload with its own error", async () => {
@@ -207,13 +207,13 @@ test.each([
     403,
     "SignatureDoesNotMatch",
     "AccessDenied",
-    "check the keys in the store's Secret, or the role of its ServiceAccount",
+    "check the credentials in the store's Secret, or the role of its ServiceAccount",
   ],
   [
     403,
     "AccessDenied",
     "AccessDenied",
-    "allow it to the user whose keys are in the store's Secret, or to the role of its ServiceAccount",
+    "grant this permission to the user in the store's Secret, or to the role of its ServiceAccount",
   ],
 ] as const)(
   "a look that ends with %i %s is refused, and not taken for absence",
@@ -221,7 +221,7 @@ test.each([
     const fake = await fakeS3(() => [status, code]);
     await expect(storeOf(fake).store.head("a")).rejects.toMatchObject({
       fault,
-      message: expect.stringMatching(new RegExp(`looking for a failed \\(${code}: no\\); ${advice}$`)) as string,
+      message: expect.stringMatching(new RegExp(`looking up a failed \\(${code}: no\\); ${advice}$`)) as string,
     });
   },
 );
@@ -230,7 +230,7 @@ test.each(["s3.example.com", "ftp://s3", "http://", "https://host/bucket"])(
   "the endpoint %s is refused",
   (endpoint) => {
     expect(() => storeOf({ endpoint } as FakeS3)).toThrow(
-      `bucket b at ${endpoint}: an endpoint is written as https://host or http://host:port`,
+      `bucket b at ${endpoint}: the endpoint must have the form https://host or http://host:port`,
     );
   },
 );

@@ -156,7 +156,7 @@ test("a file that is no snapshot is refused", async () => {
   const path = join(tempFolder(), "db");
   await writeDatabase(nodeDisk, path, ["key"], () => slicesOf([]));
   const file = await nodeDisk.open(path, "read");
-  await expect(snapshotFacts(file)).rejects.toThrow("it has no bucket meta");
+  await expect(snapshotFacts(file)).rejects.toThrow("it has no meta bucket");
   await file.close();
 });
 

@@ -102,6 +102,6 @@ test.each(["the store", "EKS"])("the STS server that %s names is reached through
 test("a refused login names the store's field and does not show the password", async () => {
   const { flags } = await fixture({ password: "hunter2" });
   const message = await put(flags).catch(String);
-  expect(message).toMatch(/407.*check spec.s3.proxy/);
+  expect(message).toMatch(/407.*check the store's spec.s3.proxy/);
   expect(message).not.toContain("hunter2");
 });

@@ -87,7 +87,7 @@ test("what another EtcdBackup of that name has stored is neither taken for its o
   const stored = readFileSync(join(root, manifestKey(key)), "utf8");
   await expect(takeBackup({ ...options, backupUid: "second" })).rejects.toMatchObject({
     code: "BackupExists",
-    message: expect.stringContaining("write an EtcdBackup of another name") as string,
+    message: expect.stringContaining("create an EtcdBackup with another name") as string,
   });
   expect(readFileSync(join(root, manifestKey(key)), "utf8")).toBe(stored);
 });
@@ -119,7 +119,7 @@ test("when no member can send one, nothing gets to the store", async () => {
   const taken = takeBackup({ place, endpoints: members.map(({ source }) => source), store, workFolder, world });
   await expect(taken).rejects.toMatchObject({
     code: "NoHealthyMember",
-    message: expect.stringMatching(/broke off after 53280 bytes.*; .*it has 30000 bytes: it is cut short/) as string,
+    message: expect.stringMatching(/was interrupted after 53280 bytes.*; .*it is truncated at 30000 bytes/) as string,
   });
   expect([filesBelow(root), filesBelow(workFolder)]).toEqual([[], []]);
 });
@@ -132,7 +132,7 @@ test("a snapshot whose hash is right and whose pages are not is never stored", a
   const { source } = await member(Buffer.concat([database, createHash("sha256").update(database).digest()]));
   await expect(takeBackup({ place, endpoints: [source], store, workFolder, world })).rejects.toMatchObject({
     code: "NoHealthyMember",
-    message: expect.stringContaining("is damaged: ") as string,
+    message: expect.stringContaining("is corrupt: ") as string,
   });
   expect(filesBelow(root)).toEqual([]);
 });
@@ -157,7 +157,7 @@ test("a store that gives back other bytes than it was given has no backup: no ma
   await expect(takeBackup({ place, endpoints: [source], store, workFolder, world })).rejects.toMatchObject({
     code: "Damaged",
     message: expect.stringMatching(
-      /^ns\/x\/uid\/nightly\/snapshot.db in a bad disk is damaged: its SHA-256 is/,
+      /^ns\/x\/uid\/nightly\/snapshot.db in a bad disk is corrupt: its SHA-256 is/,
     ) as string,
   });
   expect(filesBelow(root)).toEqual([key]);
@@ -170,7 +170,7 @@ test("members of another cluster than the one meant are not backed up", async ()
   const options = { place, endpoints: [source], store, workFolder, world };
   await expect(takeBackup({ ...options, clusterId: "8" })).rejects.toMatchObject({
     code: "Foreign",
-    message: expect.stringContaining("the members belong to cluster 9, and should belong to 8") as string,
+    message: expect.stringContaining("the members belong to cluster 9, expected 8") as string,
   });
   expect(filesBelow(root)).toEqual([]);
   await takeBackup({ ...options, clusterId: "9" });
@@ -231,23 +231,27 @@ test("a manifest that says other things than the snapshot is found out", async (
     writeFileSync(join(root, manifestKey(key)), JSON.stringify({ ...manifest, [name]: value }));
     await expect(verifyBackup({ store, key, workFolder, world })).rejects.toMatchObject({
       code: "Damaged",
-      message: expect.stringContaining(
-        `its ${fact} is ${String(manifest[name])}, and should be ${String(value)}`,
-      ) as string,
+      message: expect.stringContaining(`its ${fact} is ${String(manifest[name])}, expected ${String(value)}`) as string,
     });
   }
 });
 
 test.each([
-  ["is not there", async (root: string) => nodeDisk.remove(join(root, key)), {}, "BackupNotFound", "there is no ns/x"],
+  [
+    "is not there",
+    async (root: string) => nodeDisk.remove(join(root, key)),
+    {},
+    "BackupNotFound",
+    "snapshot.db does not exist in",
+  ],
   [
     "has no manifest but something else",
     async (root: string) => writeFileSync(join(root, manifestKey(key)), "{}"),
     {},
     "Foreign",
-    "is no manifest of a backup",
+    "is not a backup manifest",
   ],
-  ["is another one", async () => undefined, { sha256: "0".repeat(64) }, "Foreign", "is another backup"],
+  ["is another one", async () => undefined, { sha256: "0".repeat(64) }, "Foreign", "is a different backup"],
 ] as const)("a backup that %s is not verified", async (_what, change, wanted, code, reason) => {
   const { root, workFolder, store, world } = await storedBackup();
   await change(root);

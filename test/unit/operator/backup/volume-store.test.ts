@@ -110,10 +110,10 @@ test("the data are synced before they have their name, and the name after", asyn
 });
 
 test.each(["../outside", "a/../../outside", "/etc/passwd", "a//b", "", ".", "a/./b"])(
-  "the key %o is refused: it is no path within the volume",
+  "the key %o is refused: it is not a path within the volume",
   async (key) => {
     const { store } = fixture();
-    const refusal = { fault: "Invalid", message: expect.stringContaining("is no path within the volume") as string };
+    const refusal = { fault: "Invalid", message: expect.stringContaining("is not a path within the volume") as string };
     await expect(store.put(key, sourceOf(bytes("x")))).rejects.toMatchObject(refusal);
     await expect(store.read(key, 0, 1)).rejects.toMatchObject(refusal);
     await expect(store.delete(key)).rejects.toMatchObject(refusal);
@@ -123,7 +123,7 @@ test.each(["../outside", "a/../../outside", "/etc/passwd", "a//b", "", ".", "a/.
 test("a volume that is not mounted is said to be so, and nothing is written where it would be", async () => {
   const root = join(tempFolder(), "not-there");
   const store = new VolumeStore(nodeDisk, root);
-  const refusal = { fault: "Invalid", message: expect.stringContaining("mount the claim") as string };
+  const refusal = { fault: "Invalid", message: expect.stringContaining("mount the store's PVC") as string };
   await expect(store.put("a", sourceOf(bytes("x")))).rejects.toMatchObject(refusal);
   await expect(store.head("a")).rejects.toMatchObject(refusal);
   await expect(listed(store, "")).rejects.toMatchObject(refusal);
@@ -131,11 +131,11 @@ test("a volume that is not mounted is said to be so, and nothing is written wher
 });
 
 test.each([
-  ["ENOSPC", "NoSpace", "make room on the volume"],
-  ["EDQUOT", "NoSpace", "make room on the volume"],
-  ["EACCES", "AccessDenied", "let the pod's group write to the volume"],
-  ["EROFS", "AccessDenied", "mount the volume so that it can be written"],
-  ["EIO", "Unavailable", "it is tried again"],
+  ["ENOSPC", "NoSpace", "free up space on the volume"],
+  ["EDQUOT", "NoSpace", "free up space on the volume"],
+  ["EACCES", "AccessDenied", "give the pod's group write access to the volume"],
+  ["EROFS", "AccessDenied", "mount the volume read-write"],
+  ["EIO", "Unavailable", "the operation will be retried"],
 ])("the system's %s is %s", async (code, fault, advice) => {
   const root = tempFolder();
   const disk: Disk = {

@@ -96,7 +96,7 @@ test("an STS server that takes a connection and stays silent is given up soon, a
   );
   expect(storeErrorOf(error, { description: "bucket b", doing: "looking for k" })).toMatchObject({
     fault: "Unavailable",
-    message: expect.stringContaining(`${stsEndpoint} gives no keys: `) as string,
+    message: expect.stringContaining(`${stsEndpoint} returned no credentials: `) as string,
   });
   await expect.poll(() => connections).toBe(1);
 });
@@ -106,6 +106,6 @@ test("a pod that is nobody is told what to do", async () => {
   vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
   await expect(look(flags)).rejects.toMatchObject({
     fault: "AccessDenied",
-    message: expect.stringMatching(/; give the store's ServiceAccount a role, or name a Secret$/) as string,
+    message: expect.stringMatching(/; give the store's ServiceAccount a role, or set credentialsSecretRef$/) as string,
   });
 });

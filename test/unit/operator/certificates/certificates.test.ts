@@ -68,12 +68,12 @@ test("what was just made is as it should be", () => {
 
 test("a certificate is renewed after two thirds of its life", () => {
   expect(flawOf(members, wanted("Members"), { nowMs: NOW_MS + 242 * DAY_MS })).toBeUndefined();
-  expect(flawOf(members, wanted("Members"), { nowMs: NOW_MS + 244 * DAY_MS })).toBe("it is time to renew it");
+  expect(flawOf(members, wanted("Members"), { nowMs: NOW_MS + 244 * DAY_MS })).toBe("it is due for renewal");
 });
 
 test("an authority has a successor before a certificate has to end with it", async () => {
   expect(flawOf(authority, wanted("Authority"), { nowMs: NOW_MS + 3284 * DAY_MS })).toBeUndefined();
-  expect(flawOf(authority, wanted("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is time to renew it");
+  expect(flawOf(authority, wanted("Authority"), { nowMs: NOW_MS + 3286 * DAY_MS })).toBe("it is due for renewal");
   const last = await issue("Members", authority, undefined, NOW_MS + 3284 * DAY_MS);
   const lifeMs = Number(certificateIn(last)?.validToDate) - Number(certificateIn(last)?.validFromDate);
   expect(lifeMs).toBeGreaterThan(364 * DAY_MS);
@@ -82,18 +82,18 @@ test("an authority has a successor before a certificate has to end with it", asy
 test("it is made anew for other names, and when its Secret was damaged", async () => {
   const names = ["etcd.example.com", "2001:DB8::1", "::ffff:192.0.2.1", "db::no::address"];
   const named = wanted("Members", etcdCluster({ tls: { mode: "Optional", names } }));
-  expect(flawOf(members, named)).toBe("it is for other hosts");
+  expect(flawOf(members, named)).toBe("it does not cover all required hosts");
   expect(flawOf(await issueSecret(named, { authority, former: members, nowMs: NOW_MS }), named)).toBeUndefined();
   const fewer = wanted("Members", etcdCluster({ tls: { mode: "Optional", names: names.slice(1) } }));
   expect(flawOf(await issueSecret(named, { authority, former: members, nowMs: NOW_MS }), fewer)).toBeUndefined();
   const damaged = (part: SecretData) => flawOf({ ...members, ...part }, wanted("Members"));
-  expect(damaged({ "tls.key": connection["tls.key"] })).toBe("the key is another certificate's");
-  expect(damaged({ "tls.key": "" })).toBe("the key cannot be read");
-  expect(damaged({ "ca.crt": "" })).toBe("no authority that it names has signed it");
-  expect(flawOf(connection, wanted("Operator"))).toBe("it is for another name");
+  expect(damaged({ "tls.key": connection["tls.key"] })).toBe("the private key does not match the certificate");
+  expect(damaged({ "tls.key": "" })).toBe("the private key cannot be parsed");
+  expect(damaged({ "ca.crt": "" })).toBe("it is not signed by a CA in its ca.crt");
+  expect(flawOf(connection, wanted("Operator"))).toBe("its subject does not match");
   expect(judge({ ...connection, endpoints: "" }, wanted("Connection"))?.isWellInformed).toBe(false);
   expect(judge({}, wanted("Members"))).toBeUndefined();
-  expect(flawOf(members, wanted("Authority"))).toBe("it cannot vouch for others");
+  expect(flawOf(members, wanted("Authority"))).toBe("it cannot sign certificates");
 });
 
 test("after a change of authority all trust both before anybody has a certificate of the new one", async () => {
@@ -135,7 +135,7 @@ test("a new authority signs nothing for three months, unless a certificate would
   const told = await issue("Members", next, members, lateMs);
   const flawAfter = (days: number) => flawOf(told, wanted("Members"), { by: next, nowMs: NOW_MS + days * DAY_MS });
   expect(flawAfter(329)).toBeUndefined();
-  expect(flawAfter(331)).toBe("it is time to renew it");
+  expect(flawAfter(331)).toBe("it is due for renewal");
 });
 
 test.each([
@@ -206,9 +206,11 @@ test("an authority that was brought may be followed by another one of the same n
 
 test("what cannot be a cluster's authority is refused in words", async () => {
   const flawIn = (given: SecretData | undefined) => givenFlaw(given, wanted("Authority"), NOW_MS);
-  expect(flawIn(undefined)).toBe("tls.crt has no certificate");
-  expect(flawIn(await broughtAuthority(90))).toContain("it ends within a year");
-  expect(flawIn({ ...(await broughtAuthority()), "tls.key": authority["tls.key"] })).toContain("another certificate's");
+  expect(flawIn(undefined)).toBe("tls.crt contains no certificate");
+  expect(flawIn(await broughtAuthority(90))).toContain("it expires within a year");
+  expect(flawIn({ ...(await broughtAuthority()), "tls.key": authority["tls.key"] })).toContain(
+    "does not match the certificate",
+  );
   const made = async (more: Partial<CertificateRequest>) => {
     const dates = { notBefore: new Date(NOW_MS - DAY_MS), notAfter: new Date(NOW_MS + 3000 * DAY_MS) };
     const { certificate, key } = await issueCertificate({
@@ -221,7 +223,7 @@ test("what cannot be a cluster's authority is refused in words", async () => {
     return secretData({ "tls.crt": certificate, "tls.key": key });
   };
   expect(flawIn(await made({ notBefore: new Date(NOW_MS + DAY_MS) }))).toBe("it is not valid yet");
-  expect(flawIn(await made({ isClientOnly: true }))).toContain("must allow servers and clients");
+  expect(flawIn(await made({ isClientOnly: true }))).toContain("must allow server auth and client auth");
 });
 
 /** An authority's certificate for a key that was made elsewhere. */

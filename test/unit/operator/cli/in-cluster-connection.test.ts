@@ -54,7 +54,7 @@ test("a pod without a token says what it needs", async () => {
   rmSync(join(folder, "token"));
   const connection = await inClusterConnection(inPod, folder);
   await expect(connection!.credentials()).rejects.toThrow(
-    /token cannot be read: the pod needs its service account's token/,
+    /token cannot be read: enable automountServiceAccountToken for the pod/,
   );
   writeFileSync(join(folder, "token"), "late");
   expect(await connection!.credentials()).toMatchObject({ headers: { Authorization: "Bearer late" } });

@@ -80,8 +80,8 @@ const holder = () => (kube.store.find(place)?.["spec"] as { holderIdentity: stri
 
 test("operators take the lead one after the other, serve health and metrics, and end when the lead is taken from them", async () => {
   const first = run();
-  const { listening } = await first.line("kvorum-operator starts");
-  await first.line("this operator is the leader");
+  const { listening } = await first.line("starting kvorum-operator");
+  await first.line("acquired the leader lease");
   expect(holder()).toMatch(/^pod-0_[0-9a-f-]{36}$/);
   const [metrics, health] = listening as readonly string[];
   const texts = await Promise.all(
@@ -93,25 +93,25 @@ test("operators take the lead one after the other, serve health and metrics, and
   expect(kube.calls[0]?.headers["user-agent"]).toMatch(/^kvorum-operator\/\d/);
 
   const second = run();
-  await second.line("kvorum-operator starts");
+  await second.line("starting kvorum-operator");
   expect(await first.kill("SIGTERM")).toBe(0);
-  await second.line("this operator is the leader");
+  await second.line("acquired the leader lease");
   const leader = holder();
 
   const waiting = run();
-  await waiting.line("kvorum-operator starts");
+  await waiting.line("starting kvorum-operator");
   expect(await waiting.kill("SIGINT")).toBe(0);
-  expect(waiting.err).not.toContain("is the leader");
+  expect(waiting.err).not.toContain("acquired the leader lease");
   expect(holder()).toBe(leader);
 
   kube.store.mergePatch(place, { spec: { holderIdentity: "another" } }, { manager: "m", isStatus: false });
   expect(await second.ended).toBe(1);
-  expect(second.err).toContain("another holds the lease now");
+  expect(second.err).toContain("another has acquired the Lease");
 });
 
 test("without election an operator writes no lease", async () => {
   const only = run("--leader-elect=false");
-  await only.line("kvorum-operator starts");
+  await only.line("starting kvorum-operator");
   expect(await only.kill("SIGTERM")).toBe(0);
   expect(holder()).toBeUndefined();
 });
@@ -152,7 +152,7 @@ test("failpoints and the version are printed", async () => {
 });
 
 test.each<[args: string, code: number, message: RegExp]>([
-  ["run", 2, /^Error: --image has to be set, or KVORUM_OPERATOR_IMAGE: /],
+  ["run", 2, /^Error: --image or KVORUM_OPERATOR_IMAGE is required: /],
   ["run --image x --concurrency 0", 2, /^Error: --concurrency must be a whole number from 1 to 100, not "0"\n$/],
   ["run --image x --kubeconfig /none", 1, /^Error: the kubeconfig \/none cannot be read: ENOENT/],
   ["run --imag x", 2, /^Error: unknown option '--imag'/],
@@ -176,6 +176,6 @@ test("a failpoint that does not exist is refused before anything happens", async
   const { code, err } = await command(...runArgs());
   vi.unstubAllEnvs();
   expect(code).toBe(2);
-  expect(err).toBe('Error: KVORUM_FAILPOINTS: there is no failpoint "nowhere": see "kvorum-operator failpoints"\n');
+  expect(err).toBe('Error: KVORUM_FAILPOINTS: unknown failpoint "nowhere": see "kvorum-operator failpoints"\n');
   expect(kube.calls).toEqual([]);
 });

@@ -63,15 +63,15 @@ test.each<[flag: string, text: string, value: unknown]>([
 });
 
 test.each<[flag: string, text: string, problem: string]>([
-  ["watch-namespaces", "a,,b", 'must be names with commas between, such as team-a,team-b, not "a,,b"'],
-  ["cluster-domain", "a..b", 'must be a DNS name in lower case, such as cluster.local, not "a..b"'],
+  ["watch-namespaces", "a,,b", 'must be a comma-separated list of names, such as team-a,team-b, not "a,,b"'],
+  ["cluster-domain", "a..b", 'must be a lower-case DNS name, such as cluster.local, not "a..b"'],
   ["leader-elect", "yes", 'must be true or false, not "yes"'],
   ["concurrency", "0", 'must be a whole number from 1 to 100, not "0"'],
   ["concurrency", "1.5", 'must be a whole number from 1 to 100, not "1.5"'],
   ["resync-period", "10", 'must be a duration such as 500ms, 30s, 10m or 1h30m, not "10"'],
   ["resync-period", "1s", 'must be from 10s to 86400s, not "1s"'],
-  ["metrics-addr", "8080", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 for none, not "8080"'],
-  ["metrics-addr", ":99999", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 for none, not ":99999"'],
+  ["metrics-addr", "8080", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not "8080"'],
+  ["metrics-addr", ":99999", 'must be :PORT, HOST:PORT, [IPv6]:PORT, or 0 to disable it, not ":99999"'],
   ["log-level", "trace", 'must be debug or info or warn or error, not "trace"'],
 ])("--%s %s is refused with what to write instead, also from the environment", (flag, text, problem) => {
   expect(() => loadConfig({ [flag]: text }, {})).toThrow(`--${flag} ${problem}`);

@@ -29,10 +29,10 @@ describe("failpoints", () => {
   });
 
   test.each([
-    ["after-promot", 'there is no failpoint "after-promot": see "kvorum-operator failpoints"'],
-    ["constructor", 'there is no failpoint "constructor"'],
-    ["after-promote:panic", 'after-promote can exit, error or pause=MILLISECONDS, not "panic"'],
-    ["after-promote:pause", 'after-promote can exit, error or pause=MILLISECONDS, not "pause"'],
+    ["after-promot", 'unknown failpoint "after-promot": see "kvorum-operator failpoints"'],
+    ["constructor", 'unknown failpoint "constructor"'],
+    ["after-promote:panic", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "panic"'],
+    ["after-promote:pause", 'the action of after-promote must be exit, error or pause=MILLISECONDS, not "pause"'],
   ])("that cannot be armed are refused: %s", (text, message) => {
     expect(() => armFailpoints(text)).toThrow(ConfigError);
     expect(() => armFailpoints(text)).toThrow(message);

@@ -3,7 +3,7 @@ import { observeJob } from "../../../../operator/controllers/observe-job.ts";
 
 const NOW = Date.parse("2026-11-01T12:00:00Z");
 const NOTE = 'Error creating: pods "b-upload-" is forbidden: error looking up service account ns/s: not found';
-const SAID = `the Job b-upload can make no pod: ${NOTE}`;
+const SAID = `the Job b-upload cannot create a pod: ${NOTE}`;
 
 /** How a Job of that age stands whose events say that its pods are refused, and how often they were asked for. */
 async function observed(ageSeconds: number, pods: readonly unknown[] = []) {
@@ -26,7 +26,7 @@ test("a Job whose ServiceAccount is missing says so, and fails with that after h
   expect((await observed(1800)).outcome).toMatchObject({
     kind: "Failed",
     reason: "FailedCreate",
-    message: `no pod of the Job b-upload could begin within 30 minutes: ${SAID}`,
+    message: `no pod of the Job b-upload started within 30 minutes: ${SAID}`,
   });
 });
 

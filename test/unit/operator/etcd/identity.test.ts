@@ -34,19 +34,19 @@ test.each([waiting, running, { ...waiting, volume: "Foreign", message: "the volu
 
 test.each([
   ["a status", (response: ServerResponse) => response.writeHead(404).end("404 page not found"), "status 404"],
-  ["no JSON", (response: ServerResponse) => response.end("hello"), "the answer is no identity"],
-  ["null", (response: ServerResponse) => response.end("null"), "the answer is no identity"],
+  ["no JSON", (response: ServerResponse) => response.end("hello"), "the response is not a member identity"],
+  ["null", (response: ServerResponse) => response.end("null"), "the response is not a member identity"],
   [
     "an unknown phase",
     (response: ServerResponse) => response.end(JSON.stringify({ ...waiting, phase: "Dreaming" })),
-    "the answer is no identity",
+    "the response is not a member identity",
   ],
   [
     "no uid",
     (response: ServerResponse) => response.end(JSON.stringify({ ...waiting, podUid: undefined })),
-    "the answer is no identity",
+    "the response is not a member identity",
   ],
-  ["too much", (response: ServerResponse) => response.end("x".repeat(70_000)), "the answer is too long"],
+  ["too much", (response: ServerResponse) => response.end("x".repeat(70_000)), "the response is too large"],
   ["another place", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(), "redirect"],
 ] as const)("an answer with %s is nobody we know", async (_what, answer, reason) => {
   const url = await peerPort((_request, response) => {

@@ -82,7 +82,7 @@ test("no learner is added where a voter is: that is a conflict, and nothing is s
   const { client, calls } = await connect({ cluster: { memberList: () => ({ members: [voter] }) } });
   expect(await addLearner(client, URL_0)).toEqual({
     ok: false,
-    failure: { kind: "Conflict", message: `adding a learner at ${URL_0}: the voter 8000000000000001 is there` },
+    failure: { kind: "Conflict", message: `adding a learner at ${URL_0}: voter 8000000000000001 already has this URL` },
   });
   expect(calls).toEqual(["MemberList"]);
 });
@@ -185,7 +185,7 @@ test.each(kinds)("the refusal %s is of kind %s", async (fault, kind) => {
   const [, text] = faultStatus[fault];
   expect(await moveLeader(client, "1")).toEqual({
     ok: false,
-    failure: { kind, message: `moving leadership to member 1: ${text.replace("etcdserver: ", "")}` },
+    failure: { kind, message: `transferring leadership to member 1: ${text.replace("etcdserver: ", "")}` },
   });
 });
 

@@ -22,23 +22,23 @@ async function told(onConnection: ((socket: Socket) => void) | undefined): Promi
 }
 
 test.each<[what: string, onConnection: ((socket: Socket) => void) | undefined, text: RegExp]>([
-  ["where nobody listens", undefined, /^x refuses the connection$/],
-  ["that says nothing", silent, /^x does not answer in time: its node may be down/],
-  ["that hangs up", (socket) => socket.destroy(), /^x breaks the connection off: .* service mesh/],
+  ["where nobody listens", undefined, /^x refused the connection$/],
+  ["that says nothing", silent, /^x timed out: its node may be down/],
+  ["that hangs up", (socket) => socket.destroy(), /^x reset the connection: .* service mesh/],
   [
     "that wants TLS",
     // The alert with which OpenSSL answers plain HTTP.
     (socket) => socket.end(Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])),
-    /^x does not speak plain HTTP: something there may want TLS$/,
+    /^x did not respond with plain HTTP: it may require TLS$/,
   ],
 ])("a port %s is told as that", async (_what, onConnection, text) => {
   expect(await told(onConnection)).toMatch(text);
 });
 
 test.each([
-  ["EHOSTUNREACH", "there is no route to x:2380"],
-  ["CERT_HAS_EXPIRED", "TLS with x:2380 fails: words"],
-  ["DEPTH_ZERO_SELF_SIGNED_CERT", "TLS with x:2380 fails: words"],
+  ["EHOSTUNREACH", "no route to x:2380"],
+  ["CERT_HAS_EXPIRED", "TLS connection to x:2380 failed: words"],
+  ["DEPTH_ZERO_SELF_SIGNED_CERT", "TLS connection to x:2380 failed: words"],
   ["ENOTFOUND", "x:2380: words"],
 ])("%s", (code, text) => {
   expect(whyNoAnswer("http://x:2380/identity", Object.assign(new Error("words"), { code }))).toBe(text);

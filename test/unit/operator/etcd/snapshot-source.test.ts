@@ -63,7 +63,7 @@ test("when nobody can give a snapshot, it is said of each why", async () => {
   const endpoints = [gone, sick, learner].map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER }));
   const search = findSnapshotSources(endpoints, "PreferFollower");
   await expect(search).rejects.toThrow(/^no healthy member to take a snapshot from: /);
-  await expect(search).rejects.toThrow(/does not answer .*; .* is not healthy .*too many requests.*; .* is a learner/);
+  await expect(search).rejects.toThrow(/does not respond .*; .* is not healthy .*too many requests.*; .* is a learner/);
 });
 
 test("endpoints of two clusters are refused", async () => {
@@ -116,18 +116,18 @@ function flipped(at: number): Buffer {
 test.each([
   ["a changed byte", flipped(700), "its hash does not match its content"],
   ["a changed hash", flipped(1560), "its hash does not match its content"],
-  ["a missing end", whole.subarray(0, 1024), "it has 1024 bytes: it is cut short"],
-  ["a missing hash", whole.subarray(0, 1536), "it has 1536 bytes: it is cut short"],
+  ["a missing end", whole.subarray(0, 1024), "it is truncated at 1024 bytes"],
+  ["a missing hash", whole.subarray(0, 1536), "it is truncated at 1536 bytes"],
   ["a missing page", Buffer.concat([whole.subarray(512)]), "its hash does not match its content"],
   ["nothing", Buffer.alloc(0), "it is empty"],
 ])("a snapshot with %s is refused", async (_what, bytes, flaw) => {
-  await expect(read(cut(bytes, [100]))).rejects.toThrow(`arrived damaged: ${flaw}; take the backup again`);
+  await expect(read(cut(bytes, [100]))).rejects.toThrow(`arrived corrupt: ${flaw}; take the backup again`);
 });
 
 test("a member that goes away in the middle is said to have done so", async () => {
   const failure = new RpcError(Code.UNAVAILABLE, "etcdserver: server stopped");
   await expect(read(cut(whole.subarray(0, 500), [100]), failure)).rejects.toThrow(
-    /broke off after 500 bytes: etcdserver: server stopped; take the backup again$/,
+    /was interrupted after 500 bytes: etcdserver: server stopped; take the backup again$/,
   );
 });
 

@@ -127,7 +127,7 @@ describe("too many events", () => {
       await harness.answered();
     }
     expect(dropped.length).toBe(40);
-    expect(dropped[0]).toBe("n60: too many events of one object");
+    expect(dropped[0]).toBe("n60: too many events for one object");
     harness.clock.advance(10_000);
     recorder.emit(notice("later"));
     await flush();
@@ -142,7 +142,7 @@ describe("too many events", () => {
       );
     }
     expect(dropped.length).toBe(100);
-    expect(dropped[0]).toBe("n200: too many events wait to be written");
+    expect(dropped[0]).toBe("n200: the event queue is full");
   });
 });
 

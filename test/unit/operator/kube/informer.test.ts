@@ -173,7 +173,7 @@ describe("trouble", () => {
     await harness.kube.up();
     await expectFollowing(informer, "p", "after");
     expect(lists()).toBe(1);
-    expect(new Set(problems)).toEqual(new Set(["pods are not followed for the moment: Unavailable"]));
+    expect(new Set(problems)).toEqual(new Set(["failed to watch pods: Unavailable"]));
     // Never more often than every quarter of a second, and ever less often.
     expect(problems.length).toBeLessThan(20);
   });
@@ -244,7 +244,7 @@ describe("trouble", () => {
     harness.clock.advance(1_000);
     await harness.until("the list", () => labelOf(informer, "p") === "unheard");
     expect(lists()).toBe(2);
-    expect(problems).toEqual(["pods are not followed for the moment: Timeout"]);
+    expect(problems).toEqual(["failed to watch pods: Timeout"]);
     await expectFollowing(informer, "p", "after");
   });
 
@@ -304,7 +304,7 @@ describe("trouble", () => {
     harness.kube.missing.add("v1/pods");
     follow();
     await harness.until("the problem", () => problems.length === 1);
-    expect(problems[0]).toBe("pods are not followed for the moment: is the definition of Pod installed?: NotFound");
+    expect(problems[0]).toBe("failed to watch pods: is the Pod CRD installed?: NotFound");
   });
 
   test("nothing is asked any more after stop", async () => {

@@ -34,7 +34,7 @@ test("a line that was cut off by the end is none, an empty one is none either", 
 });
 
 test("what is no JSON is said, with its beginning", async () => {
-  await expect(read([Buffer.from("<html>\n")])).rejects.toThrow("the watch sent a line that is no JSON: <html>");
+  await expect(read([Buffer.from("<html>\n")])).rejects.toThrow("the watch sent a line that is not JSON: <html>");
 });
 
 test("a line without an end is given up before it fills the memory", async () => {
@@ -46,6 +46,6 @@ test("a line without an end is given up before it fills the memory", async () =>
       yield chunk;
     }
   }
-  await expect(jsonLines(endless()).next()).rejects.toThrow(`a line of more than ${String(LINE_BYTES_MAX)} bytes`);
+  await expect(jsonLines(endless()).next()).rejects.toThrow(`a line longer than ${String(LINE_BYTES_MAX)} bytes`);
   expect(given).toBeLessThanOrEqual(LINE_BYTES_MAX + chunk.length);
 });

@@ -172,8 +172,8 @@ describe("faults", () => {
 
   test.each([
     ["<html>Bad gateway</html>", "get pods default/db: <html>Bad gateway</html>"],
-    ["", "get pods default/db: the API server answered with HTTP status 418 and no explanation"],
-    ["{}", "get pods default/db: the API server answered with HTTP status 418 and no explanation"],
+    ["", "get pods default/db: the API server returned HTTP status 418 without a message"],
+    ["{}", "get pods default/db: the API server returned HTTP status 418 without a message"],
   ])("an answer that is no Status, %j, is said as it is", async (body, message) => {
     harness.kube.fail(() => ({ kind: "status", code: 418, body }));
     expect((await faultOf(client.get(podKind, db))).message).toBe(message);
@@ -238,7 +238,7 @@ describe("retries", () => {
     const startMs = harness.clock.nowMs;
     const { fault, message } = await faultOf(get());
     expect(fault.kind).toBe("Timeout");
-    expect(message).toBe("get pods default/db: the API server was silent for 30 s");
+    expect(message).toBe("get pods default/db: the API server did not respond for 30 s");
     expect(harness.kube.calls.length).toBeLessThanOrEqual(3);
     expect(harness.clock.nowMs - startMs).toBeLessThan(100_000);
   });

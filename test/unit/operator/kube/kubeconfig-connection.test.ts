@@ -65,11 +65,7 @@ describe("a kubeconfig", () => {
 
   test.each<[what: string, choice: () => object, message: RegExp]>([
     ["no file", () => ({ file: join(folder, "none") }), /the kubeconfig .*none cannot be read: ENOENT/],
-    [
-      "no such context",
-      () => ({ file: kubeconfig({}, {}), context: "x" }),
-      /no context "x": it has contexts: first, second/,
-    ],
+    ["no such context", () => ({ file: kubeconfig({}, {}), context: "x" }), /no context "x" \(contexts: first, second/],
     ["plain HTTP", () => ({ file: kubeconfig({ server: "http://x" }, {}) }), /plain HTTP: .*insecure-skip-tls-verify/],
   ])("that cannot be used says why: %s", (_what, choice, message) => {
     expect(() => kubeconfigConnection(choice())).toThrow(message);

@@ -151,7 +151,7 @@ describe("a leader", () => {
     });
     // `pass` looks after each step that there are never two.
     await pass(30_000);
-    expect(leader!.story.at(-1)).toBe("lost: it could not be renewed for 10 s");
+    expect(leader!.story.at(-1)).toBe("lost: the Lease could not be renewed for 10 s");
     expect(leader!.elector.isHolding()).toBe(false);
     expect(other.elector.isHolding()).toBe(true);
   });
@@ -181,7 +181,7 @@ describe("a leader", () => {
       await begin();
       await pass(11_000);
       await end();
-      expect(a.story.at(-1)).toBe("lost: it could not be renewed for 10 s");
+      expect(a.story.at(-1)).toBe("lost: the Lease could not be renewed for 10 s");
       await pass(5000);
       expect(a.elector.isHolding()).toBe(false);
     },
@@ -201,7 +201,7 @@ describe("a leader", () => {
     await harness.until("a leads", () => a.elector.isHolding());
     harness.kube.store.mergePatch(place, { spec: { holderIdentity: "b" } }, { manager: "b", isStatus: false });
     await pass(2500);
-    expect(a.story).toEqual(["acquired", "lost: b holds the lease now"]);
+    expect(a.story).toEqual(["acquired", "lost: b has acquired the Lease"]);
   });
 
   test("whose lease was deleted takes it again", async () => {

@@ -65,7 +65,7 @@ describe("the cache", () => {
   });
 
   test("says which indexes there are to who asks for another", () => {
-    expect(() => cache.byIndex("owner", "x")).toThrow('there is no index "owner": there are label');
+    expect(() => cache.byIndex("owner", "x")).toThrow('unknown index "owner": the indexes are label');
   });
 });
 

@@ -153,7 +153,7 @@ describe("a deletion", () => {
 
   test("of what was never seen is a bug", async () => {
     const unseen = { apiVersion: "v1", kind: "Pod", metadata: { namespace: "a", name: "db-0" } } as Pod;
-    await expect(deleteObject(client, podKind, unseen, "unchanged")).rejects.toThrow("has no uid");
+    await expect(deleteObject(client, podKind, unseen, "unchanged")).rejects.toThrow("its UID is unknown");
   });
 });
 

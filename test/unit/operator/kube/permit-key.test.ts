@@ -38,7 +38,7 @@ test("a Secret without the key is never written over: the message says what to d
   const secret = { apiVersion: "v1", kind: "Secret", metadata: { name: "kvorum-permit-key" }, data: { other: "eA==" } };
   harness.kube.store.create(place, secret, { manager: "somebody", isStatus: false });
   await expect(fetchKey()).rejects.toThrow(
-    /Secret operator\/kvorum-permit-key has no "ed25519.pem": put back the Secret/,
+    /Secret operator\/kvorum-permit-key has no "ed25519.pem": restore the Secret/,
   );
   expect(harness.kube.writes).toEqual([]);
 });

@@ -22,5 +22,5 @@ test.each<[kind: ResourceKind, place: ResourcePlace, path: string]>([
 });
 
 test("an object of a namespaced kind is never looked for in all namespaces", () => {
-  expect(() => resourcePath(podKind, { name: "x" })).toThrow("Pod x: an object of this kind has a namespace");
+  expect(() => resourcePath(podKind, { name: "x" })).toThrow("Pod x: this kind is namespaced");
 });

@@ -40,7 +40,7 @@ test("metrics are at the one address, health at the other", async () => {
   expect(await get(`${metrics!}/metrics`)).toContain("seen_total 2");
   expect(await get(`${health!}/healthz`)).toBe("200 [+]ping ok\nok\n");
   expect(await get(`${health!}/readyz?verbose`)).toBe("200 ok\n");
-  expect(await get(`${health!}/metrics`)).toBe("404 not found: there is /healthz, /readyz\n");
+  expect(await get(`${health!}/metrics`)).toBe("404 not found; available paths: /healthz, /readyz\n");
   expect(await get(`${health!}/constructor`)).toMatch(/^404/);
   expect(await get(`${health!}/healthz`, "POST")).toMatch(/^405/);
 });

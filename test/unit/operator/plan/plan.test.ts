@@ -106,7 +106,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "a pod of another cluster",
         observed(3, { pods: [pod(0), pod(1), pod(2, { process: running(2, { clusterId: "c2" }) })] }),
         "Wait ClusterIDMismatch",
-        "x-2 runs as part of cluster c2, but this is cluster c1",
+        "x-2 belongs to cluster c2, but this is cluster c1",
       ],
       [
         "two clusters before one was latched",
@@ -119,7 +119,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
           members: [voter(0), voter(1), voter(2), { id: "f", ordinal: undefined, name: "old", isLearner: false }],
         }),
         "Wait ForeignMember",
-        /member f \(old\) has a peer URL that is no pod .* etcdctl member remove/,
+        /member f \(old\) was not added by the operator, and its peer URL matches no pod .* etcdctl member remove/,
       ],
       [
         "a learner of somebody else, which keeps others from joining",
@@ -187,7 +187,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
           pods: [waiting(0, "Empty")],
         }),
         "Wait BootstrapInterrupted",
-        "no second one is founded",
+        "does not bootstrap it again",
       ],
       [
         "a volume that lost its data",
@@ -203,7 +203,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "a status that was lost while another pod remembers the cluster",
         observed(2, { latched: {}, members: undefined, pods: [waiting(0, "Empty"), waiting(1, "Owned")] }),
         "Wait BootstrapInterrupted",
-        "there was a cluster before",
+        "the volume was used by an earlier cluster",
       ],
       ["a status that was lost while pods run is found again", observed(2, { latched: {} }), "LatchCluster"],
       [
@@ -226,7 +226,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "nobody answers",
         observed(2, { members: undefined, pods: [unreachable(0), unreachable(1)] }),
         "Wait QuorumLost",
-        "x-1 does not answer, not ready since 2026-01-02T03:04:00Z",
+        "x-1 does not respond, not ready since 2026-01-02T03:04:00Z",
       ],
       [
         "pods that members lack are asked for",
@@ -279,7 +279,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "members that serve, and tell nothing without a login, are a quorum",
         observed(3, { members: undefined, pods: [closed(0), closed(1), unreachable(2)] }),
         "Wait LoginRequired",
-        /etcdctl --user root auth disable; x-2 does not answer/,
+        /etcdctl --user root auth disable; x-2 does not respond/,
       ],
       [
         "one of them is restarted if it takes certificates then, and all others serve",
@@ -303,7 +303,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "members that want a login and do not serve are none",
         observed(3, { members: undefined, pods: [closed(0, false), unreachable(1), unreachable(2)] }),
         "Wait QuorumLost",
-        "x-0 wants a login",
+        "x-0 requires a login",
       ],
     ],
   ],
@@ -321,16 +321,20 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "whose leave went to a pod that is gone, with its volume, has lost its disk",
         withLearner({ pods: [pod(0), waiting(1, "Empty")], latched: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "RemoveMember 1",
-        "lost its disk before it had a vote",
+        "lost its disk before it was promoted",
       ],
       [
         "whose leave went to a pod that is gone, without its volume, goes on",
         withLearner({ pods: [pod(0), waiting(1, "Granted")], latched: inFlight({ memberId: "m1", podUid: "p9" }) }),
         "GrantJoin x-1",
       ],
-      ["that does not answer is waited for", withLearner({ pods: [pod(0), unreachable(1)] }), "Wait LearnerCatchingUp"],
       [
-        "that does not answer and is out of date is restarted",
+        "that does not respond is waited for",
+        withLearner({ pods: [pod(0), unreachable(1)] }),
+        "Wait LearnerCatchingUp",
+      ],
+      [
+        "that does not respond and is out of date is restarted",
         withLearner({ pods: [pod(0), unreachable(1, { upToDate: false })] }),
         "DeletePod x-1",
       ],
@@ -385,7 +389,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "that replaces a voter is removed when that one is back",
         withSuccessor({ pods: [pod(0), pod(1), pod(2)] }),
         "RemoveMember 2",
-        "the member that it was to replace has its disk",
+        "the member that it was replacing still has its disk",
       ],
     ],
   ],
@@ -393,15 +397,15 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     "repair",
     [
       [
-        "13: a voter whose pod waits with an empty volume is replaced",
+        "13: a voter whose pod is waiting with an empty volume is replaced",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Empty")] }),
         "StartReplace 2",
       ],
       [
-        "a voter whose pod has a volume of another cluster is not",
+        "a voter whose pod has a volume from another cluster is not",
         observed(3, { pods: [pod(0), pod(1), waiting(2, "Foreign")] }),
         "Wait MemberUnhealthy",
-        "x-2 has a volume of another cluster",
+        "x-2 has a volume from another cluster",
       ],
       [
         "a voter whose pod is about to start is not",
@@ -442,10 +446,10 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "x-2 has no pod (exceeded quota: pods=2)",
       ],
       [
-        "a voter that does not answer is told with the reason",
-        observed(3, { pods: [pod(0), pod(1), unreachable(2, {}, "there is no route to 10.0.0.7:2380")] }),
+        "a voter that does not respond is told with the reason",
+        observed(3, { pods: [pod(0), pod(1), unreachable(2, {}, "no route to 10.0.0.7:2380")] }),
         "Wait MemberUnhealthy",
-        "x-2 does not answer, not ready since 2026-01-02T03:04:00Z (there is no route to 10.0.0.7:2380)",
+        "x-2 does not respond, not ready since 2026-01-02T03:04:00Z (no route to 10.0.0.7:2380)",
       ],
       [
         "data of a removed member go, the claim first",
@@ -542,7 +546,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
           pods: [0, 1, 2].map((ordinal) => pod(ordinal, { process: running(ordinal, { isLeader: false }) })),
         }),
         "Wait ScalingDown",
-        "nobody is known to lead",
+        "waiting for a leader to be elected",
       ],
       [
         "of two that say they lead the one in the later term does",
@@ -600,7 +604,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "does not take the only disk left",
         observed(1, { pods: [pod(0, { upToDate: false })], claims: [claim(0, { terminating: true })] }),
         "Wait RolloutBlocked",
-        "a restart would lose the only disk left",
+        "a restart would lose a disk that the cluster cannot replace",
       ],
       [
         "takes one of three, which is replaced",

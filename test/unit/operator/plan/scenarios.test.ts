@@ -210,7 +210,7 @@ describe("what breaks", () => {
   test("a member that does not answer is waited for, however long", () => {
     const story = cluster(3).change(down(1)).change(passTime);
     expect(story.untilSettled()).toEqual(["Wait MemberUnhealthy"]);
-    expect(story.said).toContain("x-1 does not answer, not ready since");
+    expect(story.said).toContain("x-1 does not respond, not ready since");
   });
 
   test("16: all pods lost at once come back without any change", () => {
@@ -221,7 +221,7 @@ describe("what breaks", () => {
   test("with two disks of three lost nothing is done any more", () => {
     const story = cluster(3).change(loseDisk(0)).change(loseDisk(1));
     expect(story.untilSettled()).toEqual(["Wait QuorumLost"]);
-    expect(story.said).toContain("nothing is deleted or removed meanwhile");
+    expect(story.said).toContain("no member or PVC is removed until the quorum returns");
   });
 
   test("a successor that loses its disk, too, is removed, and the next one has another id", () => {
@@ -293,7 +293,7 @@ describe("rollouts", () => {
     expect(story.untilSettled()).toEqual(["DeletePod x-1", "Wait RolloutInProgress"]);
     story.change((world) => (world.slots[1]?.pod ? (world.slots[1].pod.isOld = true) : undefined));
     expect(story.untilSettled()).toEqual(["Wait RolloutStalled"]);
-    expect(story.said).toContain("the rollout is halted: x-1 does not answer");
+    expect(story.said).toContain("the rollout is stalled: x-1 does not respond");
     expect(story.change(template(TEMPLATES.first)).untilSettled()).toEqual(["DeletePod x-1", DONE]);
   });
 

@@ -35,24 +35,24 @@ test("a manifest is read as it was written; what a later release adds is passed 
 });
 
 test.each([
-  ["nothing", "", "it is no JSON object"],
-  ["half of one", formatManifest(manifest).slice(0, 100), "it is no JSON object"],
-  ["a list", "[]", "it is no JSON object"],
-  ["null", "null", "it is no JSON object"],
-  ["another file", '{"schemaVersion":2}', "it names no formatVersion"],
+  ["nothing", "", "it is not a JSON object"],
+  ["half of one", formatManifest(manifest).slice(0, 100), "it is not a JSON object"],
+  ["a list", "[]", "it is not a JSON object"],
+  ["null", "null", "it is not a JSON object"],
+  ["another file", '{"schemaVersion":2}', "it has no formatVersion"],
   [
     "a later release's",
     JSON.stringify({ ...manifest, formatVersion: 2 }),
-    "it has formatVersion 2, written by a newer release; restore it with that",
+    "it has formatVersion 2, written by a newer release; restore it with that release",
   ],
-  ["a text for a number", JSON.stringify({ ...manifest, revision: "900" }), "its field revision is missing or wrong"],
-  ["a fraction", JSON.stringify({ ...manifest, sizeBytes: 1.5 }), "its field sizeBytes is missing or wrong"],
-  ["a negative size", JSON.stringify({ ...manifest, sizeBytes: -2 }), "its field sizeBytes is missing or wrong"],
-  ["a short checksum", JSON.stringify({ ...manifest, sha256: "00" }), "its field sha256 is missing or wrong"],
+  ["a text for a number", JSON.stringify({ ...manifest, revision: "900" }), "its field revision is missing or invalid"],
+  ["a fraction", JSON.stringify({ ...manifest, sizeBytes: 1.5 }), "its field sizeBytes is missing or invalid"],
+  ["a negative size", JSON.stringify({ ...manifest, sizeBytes: -2 }), "its field sizeBytes is missing or invalid"],
+  ["a short checksum", JSON.stringify({ ...manifest, sha256: "00" }), "its field sha256 is missing or invalid"],
   ...Object.keys(manifest).map((name) => [
     `no ${name}`,
     JSON.stringify({ ...manifest, [name]: undefined }),
-    name === "formatVersion" ? "it names no formatVersion" : `its field ${name} is missing or wrong`,
+    name === "formatVersion" ? "it has no formatVersion" : `its field ${name} is missing or invalid`,
   ]),
 ])("%s is no manifest", (_what, text, reason) => {
   expect(parseManifest(text)).toEqual({ kind: "Foreign", reason });

@@ -113,7 +113,7 @@ describe("how a Job stands", () => {
       "its pod finds no image",
       job(),
       [pod("p", state({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }))],
-      { kind: "Running", trouble: { reason: "ImagePullBackOff", message: "the pod p cannot begin: no such image" } },
+      { kind: "Running", trouble: { reason: "ImagePullBackOff", message: "the pod p cannot start: no such image" } },
     ],
     [
       "its pod finds no node",
@@ -123,7 +123,7 @@ describe("how a Job stands", () => {
           conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/3 nodes" }],
         }),
       ],
-      { kind: "Running", trouble: { reason: "Unschedulable", message: "the pod p finds no node: 0/3 nodes" } },
+      { kind: "Running", trouble: { reason: "Unschedulable", message: "the pod p cannot be scheduled: 0/3 nodes" } },
     ],
     [
       "no pod could begin for half an hour",
@@ -135,7 +135,7 @@ describe("how a Job stands", () => {
         isOver: false,
         reason: "CreateContainerConfigError",
         message:
-          'no pod of the Job b-upload could begin within 30 minutes: the pod p cannot begin: secret "keys" not found',
+          'no pod of the Job b-upload started within 30 minutes: the pod p cannot start: secret "keys" not found',
       },
     ],
     [
@@ -176,7 +176,7 @@ describe("how a Job stands", () => {
         endedMs: NOW,
         isOver: false,
         reason: "InvalidArguments",
-        message: "the pod p ended with Error (exit code 2): Error: unknown option '--new'",
+        message: "the pod p terminated with Error (exit code 2): Error: unknown option '--new'",
       },
     ],
     [
@@ -223,7 +223,7 @@ describe("how a Job stands", () => {
         endedMs: NOW - 1000,
         isOver: true,
         reason: "OOMKilled",
-        message: "the pod p ended with OOMKilled (exit code 137): reading on",
+        message: "the pod p terminated with OOMKilled (exit code 137): reading on",
       },
     ],
     ["it failed a moment ago and the words of its pod are still on their way", job([failed]), [], { kind: "Running" }],
@@ -248,7 +248,7 @@ describe("how a Job stands", () => {
         endedMs: NOW - 1000,
         isOver: true,
         reason: "DeadlineExceeded",
-        message: "the Job b-upload did not end within 21600 seconds: no answer",
+        message: "the Job b-upload did not finish within 21600 seconds: no answer",
       },
     ],
     [

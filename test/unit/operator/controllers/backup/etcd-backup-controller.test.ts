@@ -181,16 +181,16 @@ describe("a backup fails with the sentence of its Job", () => {
   });
 
   test("after its tries if it might have passed; until then it runs and says what is the matter", async () => {
-    await it.jobPodEnds("b-upload", words("StoreUnreachable", "s3://backups does not answer"));
+    await it.jobPodEnds("b-upload", words("StoreUnreachable", "s3://backups does not respond"));
     await drive();
     expect(status()).toMatchObject({
       phase: "Running",
-      message: expect.stringContaining("comes again: s3://backups does not answer"),
+      message: expect.stringContaining("retrying after a failed attempt: s3://backups does not respond"),
     });
     expect(condition("Failed")).toBe("False StoreUnreachable");
     await it.jobEnds("b-upload", "Failed", "BackoffLimitExceeded", 4);
     await drive();
-    expect(status()).toMatchObject({ phase: "Failed", message: "s3://backups does not answer (tried 4 times)" });
+    expect(status()).toMatchObject({ phase: "Failed", message: "s3://backups does not respond (tried 4 times)" });
     expect(condition("Failed")).toBe("True StoreUnreachable");
     expect(it.names("jobs")).toEqual(["b-upload"]);
   });
@@ -217,7 +217,7 @@ describe("a backup fails with the sentence of its Job", () => {
     await it.jobEnds("b-upload", "Failed", "DeadlineExceeded");
     it.harness.clock.advance(20_000);
     await drive();
-    expect(status()["message"]).toBe("the Job b-upload did not end within 21600 seconds");
+    expect(status()["message"]).toBe("the Job b-upload did not finish within 21600 seconds");
     expect(condition("Failed")).toBe("True DeadlineExceeded");
   });
 
@@ -302,7 +302,7 @@ describe("the deletion of a backup", () => {
     await it.delete("backups", "b");
     await drive();
     expect(it.names("jobs")).toEqual([]);
-    expect(status()["message"]).toContain("the upload is being stopped");
+    expect(status()["message"]).toContain("stopping the upload");
     await it.patch("pods", pod, { metadata: { finalizers: [] } });
     await drive();
     expect(it.names("jobs")).toEqual(["b-delete"]);
@@ -323,10 +323,10 @@ describe("the deletion of a backup", () => {
     await it.delete("backups", "b");
     await drive();
     const { uid } = it.get("jobs", "b-delete").metadata;
-    await it.jobPodEnds("b-delete", words("StoreUnreachable", "s3://backups does not answer"));
+    await it.jobPodEnds("b-delete", words("StoreUnreachable", "s3://backups does not respond"));
     await it.jobEnds("b-delete", "Failed", "BackoffLimitExceeded", 4);
     await drive();
-    expect(status()["message"]).toContain("s3://backups does not answer");
+    expect(status()["message"]).toContain("s3://backups does not respond");
     it.harness.clock.advance(61_000);
     await drive();
     expect(it.get("jobs", "b-delete").metadata.uid).not.toBe(uid);
@@ -344,7 +344,7 @@ describe("the deletion of a backup", () => {
     await it.delete("stores", "s");
     await it.delete("backups", "b");
     await drive();
-    expect(status()["message"]).toContain("there is no EtcdBackupStore s any more");
+    expect(status()["message"]).toContain("EtcdBackupStore s no longer exists");
     it.harness.clock.advance(50_000);
     await drive();
     expect(isGone()).toBe(false);
@@ -352,7 +352,7 @@ describe("the deletion of a backup", () => {
     await drive();
     expect(isGone()).toBe(true);
     const blocked = (await it.events()).find((event) => event.startsWith("DeletionBlocked"));
-    expect(blocked).toContain("may be left in EtcdBackupStore s, delete it by hand");
+    expect(blocked).toContain("may remain in EtcdBackupStore s and must be deleted manually");
   });
 
   test("does not hold up the deletion of its namespace", async () => {
@@ -412,7 +412,7 @@ describe("whatever happens on the way", () => {
     await clusterAndStore();
     await it.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata: { name: "b-upload" } } as never);
     await backup();
-    await expect(drive()).rejects.toThrow("there is a Job b-upload already that is not of this backup");
+    await expect(drive()).rejects.toThrow("a Job b-upload already exists and does not belong to this backup");
     await it.delete("jobs", "b-upload");
     await drive();
     expect(status()["phase"]).toBe("Running");
@@ -426,7 +426,7 @@ describe("whatever happens on the way", () => {
     await it.put("jobs", { apiVersion: "batch/v1", kind: "Job", metadata } as never);
     await uploadSucceeds();
     await backup();
-    await expect(drive()).rejects.toThrow("not of this backup");
+    await expect(drive()).rejects.toThrow("does not belong to this backup");
     expect(status()["phase"]).toBe("Pending");
     await it.delete("jobs", "b-upload");
     await drive();

@@ -137,7 +137,7 @@ describe("a schedule", () => {
     expect(status()).toMatchObject({ skippedRuns: 2, active: [{ name: first }] });
     const skipped = (await it.events()).filter((event) => event.startsWith("BackupSkipped"));
     expect(skipped).toHaveLength(2);
-    expect(skipped[0]).toContain(`${first} has not ended yet, and concurrencyPolicy is Forbid`);
+    expect(skipped[0]).toContain(`${first} is still running, and concurrencyPolicy is Forbid`);
     await ends(first, "Verified");
     await drive();
     expect(made()).toEqual([first]);
@@ -222,9 +222,9 @@ describe("a schedule", () => {
   });
 
   test.each([
-    ["50-10 * * * *", "UTC", "cannot be read"],
-    ["0 0 31 2 *", "UTC", "never comes"],
-    ["0 * * * *", "Mars/Base", "there is no time zone"],
+    ["50-10 * * * *", "UTC", "is invalid"],
+    ["0 0 31 2 *", "UTC", "never matches"],
+    ["0 * * * *", "Mars/Base", "unknown time zone"],
   ])("that no clock can keep (%s in %s) says so and is no failure of the operator", async (text, timeZone, problem) => {
     await schedule({ schedule: text, timeZone });
     await drive();

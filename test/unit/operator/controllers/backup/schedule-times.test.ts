@@ -85,21 +85,13 @@ describe("the times of a schedule", () => {
   });
 
   test.each([
-    ["0 0 31 2 *", "UTC", 'spec.schedule "0 0 31 2 *" never comes: there is no such day'],
-    [
-      "50-10 * * * *",
-      "UTC",
-      `spec.schedule "50-10 * * * *" cannot be read: From value is larger than to value: '50-10'`,
-    ],
-    [
-      "0 0 * * FRI-MON",
-      "UTC",
-      `spec.schedule "0 0 * * FRI-MON" cannot be read: From value is larger than to value: '5-1'`,
-    ],
+    ["0 0 31 2 *", "UTC", 'spec.schedule "0 0 31 2 *" never matches: no such date exists'],
+    ["50-10 * * * *", "UTC", `spec.schedule "50-10 * * * *" is invalid: From value is larger than to value: '50-10'`],
+    ["0 0 * * FRI-MON", "UTC", `spec.schedule "0 0 * * FRI-MON" is invalid: From value is larger than to value: '5-1'`],
     [
       "0 * * * *",
       "Mars/Base",
-      'there is no time zone "Mars/Base": write an IANA name such as Europe/Berlin in spec.timeZone',
+      'unknown time zone "Mars/Base": set spec.timeZone to an IANA name such as Europe/Berlin',
     ],
   ])("what the API server lets pass and no clock can keep is said to be so: %s in %s", (schedule, zone, problem) => {
     expect(times(schedule, zone, "2026-11-01T10:00:00Z", "2026-11-01T12:00:00Z")).toBe(problem);

@@ -118,7 +118,7 @@ describe("a restore", () => {
     await drive();
     expect(status()).toMatchObject({
       phase: "Joining",
-      message: expect.stringContaining("y: 1 of 3 members serve (y-1 joins) (since "),
+      message: expect.stringContaining("y: 1 of 3 members are ready (y-1 joins) (since "),
     });
     expect(condition("Complete")).toBe("False Joining");
     await clusterIs({ clusterID: "aa", readyReplicas: 3, voters: 3 }, { Available: "True ClusterAvailable" });
@@ -177,9 +177,9 @@ describe("a restore", () => {
     expect(status()["snapshot"]).toMatchObject({ key: KEY, revision: 900 });
     const told = (await it.events()).find((event) => event.startsWith("BackupFound"));
     expect(told).toContain(
-      `the newest backup is ${KEY} with revision 900, complete at T; other clusters had the same name`,
+      `the latest backup is ${KEY} with revision 900, completed at T; other clusters with the same name`,
     );
-    expect(told).toContain("write source.latest.clusterUID: v");
+    expect(told).toContain("set source.latest.clusterUID to v");
   });
 
   test("looks again if nobody knows what a Job has found, and fails with its sentence if there is nothing", async () => {
@@ -236,25 +236,25 @@ describe("a restore fails and touches nothing", () => {
     [
       "without a backup of that name",
       "BackupNotFound",
-      "there is no EtcdBackup b in namespace ns: make it, and write another EtcdRestore",
+      "EtcdBackup b does not exist in namespace ns: create it, then create another EtcdRestore",
       () => it.put("stores", etcdBackupStore(BUCKET)),
     ],
     [
       "without a store of that name",
       "StoreNotFound",
-      "there is no EtcdBackupStore s in namespace ns",
+      "EtcdBackupStore s does not exist in namespace ns",
       () => it.put("backups", { ...etcdBackup(), status: { phase: "Verified", key: KEY } } as never),
     ],
     [
       "from a backup that failed",
       "BackupFailed",
-      "EtcdBackup b failed, there is nothing to restore: no store",
+      "EtcdBackup b failed, so there is nothing to restore: no store",
       () => storedBackup({ phase: "Failed", message: "no store" }),
     ],
     [
       "where a cluster of that name exists",
       "ClusterExists",
-      "there is an EtcdCluster y already, which this restore did not make",
+      "EtcdCluster y already exists and was not created by this restore",
       async () => {
         await storedBackup();
         await it.put("clusters", etcdCluster({}, "y"));
@@ -263,7 +263,7 @@ describe("a restore fails and touches nothing", () => {
     [
       "where an earlier cluster has left its claims",
       "ClaimsExist",
-      "an earlier EtcdCluster y has left data-y-0, data-y-1, which are not touched",
+      "data-y-0, data-y-1: retained from an earlier EtcdCluster y, and left unchanged",
       async () => {
         await storedBackup();
         for (const name of ["data-y-1", "data-y-0"]) {
@@ -339,8 +339,8 @@ describe("a restore whose cluster is made", () => {
   });
 
   test.each<readonly [code: JobErrorCode, sentence: string]>([
-    ["Damaged", "snapshot.db in s3://backups is damaged: page 7; take another backup"],
-    ["BackupNotFound", "there is no snapshot.db in s3://backups; correct the key, or take another backup"],
+    ["Damaged", "snapshot.db in s3://backups is corrupt: page 7; use another backup"],
+    ["BackupNotFound", "snapshot.db does not exist in s3://backups; correct the key, or use another backup"],
     ["Foreign", "snapshot.db in s3://backups is another backup"],
     ["StoreRefused", "s3://backups refuses the access key"],
   ])("fails with the sentence of the Job that fetches: %s", async (code, sentence) => {
@@ -348,31 +348,31 @@ describe("a restore whose cluster is made", () => {
     await drive();
     expect(condition("Failed")).toBe(`True ${code}`);
     expect(message()).toBe(
-      `${sentence}. EtcdCluster y, which was made for it, has no data: delete it and its claims, then write another EtcdRestore`,
+      `${sentence}. EtcdCluster y was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`,
     );
     expect(it.names("clusters")).toEqual(["y"]);
     expect((await it.events()).at(-1)).toContain(sentence);
   });
 
   test("goes on trying while the store does not answer, for an hour", async () => {
-    await fetches(failed("StoreUnreachable", "s3://backups does not answer"));
+    await fetches(failed("StoreUnreachable", "s3://backups does not respond"));
     await drive();
     expect(status()).toMatchObject({ phase: "Fetching" });
     expect(condition("Complete")).toBe("False StoreUnreachable");
-    expect(message()).toContain("the Job y-restore tries again to fetch the snapshot: s3://backups does not answer");
+    expect(message()).toContain("the Job y-restore is retrying to fetch the snapshot: s3://backups does not respond");
     it.harness.clock.advance(3_600_000);
     await drive();
     expect(condition("Failed")).toBe("True StoreUnreachable");
   });
 
   test.each<readonly [what: string, container: JsonObject, words: string]>([
-    ["the image", { waiting: { reason: "ImagePullBackOff", message: "no such image" } }, "cannot begin: no such image"],
+    ["the image", { waiting: { reason: "ImagePullBackOff", message: "no such image" } }, "cannot start: no such image"],
     [
       "a Secret",
       { waiting: { reason: "CreateContainerConfigError", message: 'secret "keys" not found' } },
-      'cannot begin: secret "keys" not found',
+      'cannot start: secret "keys" not found',
     ],
-    ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "ended with OOMKilled (exit code 137)"],
+    ["memory", { terminated: { exitCode: 137, reason: "OOMKilled" } }, "terminated with OOMKilled (exit code 137)"],
   ])("says what the Job lacks: %s", async (_what, container, words) => {
     await fetches(container);
     await drive();

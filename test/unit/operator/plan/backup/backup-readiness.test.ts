@@ -48,7 +48,7 @@ describe("whether backups of a cluster work", () => {
       last: string | undefined,
     ]
   >([
-    ["nothing was asked for", {}, "False NoBackupYet", "write an EtcdBackupSchedule or an EtcdBackup", undefined],
+    ["nothing was asked for", {}, "False NoBackupYet", "create an EtcdBackupSchedule or an EtcdBackup", undefined],
     [
       "the first one is still to come",
       { schedules: [scheduled] },
@@ -98,7 +98,7 @@ describe("whether backups of a cluster work", () => {
       "the store is down, and the backup is still tried",
       { backups: [stored("a", 9), failed("b", 8, "StoreUnreachable", false)] },
       "False StoreUnreachable",
-      "b is tried again: because",
+      "b is being retried: because",
       "a",
     ],
     [
@@ -117,7 +117,7 @@ describe("whether backups of a cluster work", () => {
         })),
       },
       "False NoBackupYet",
-      "no backup was taken yet",
+      "no backup has been taken yet",
       undefined,
     ],
     [

@@ -52,7 +52,7 @@ describe("the times of a schedule that have come", () => {
       { dueMs: [at("10:00:00"), at("11:00:00"), at("12:00:00")] },
       "12:00:00",
       [
-        "2: 2 backups due from 2026-11-01T10:00:00Z to 2026-11-01T11:00:00Z are skipped: nobody began it in time, and a later one takes its place",
+        "2: skipped 2 backups due from 2026-11-01T10:00:00Z to 2026-11-01T11:00:00Z: the scheduled time was missed, and a later backup replaces it",
       ],
     ],
     ["one that was begun before a crash: it is not begun again", { begunMs: [at("12:00:00")] }, undefined, []],
@@ -67,29 +67,29 @@ describe("the times of a schedule that have come", () => {
       { dueMs: [at("11:00:00"), at("12:00:00")], begunMs: [at("12:00:00")] },
       undefined,
       [
-        "1: the backup due at 2026-11-01T11:00:00Z is skipped: nobody began it in time, and a later one takes its place",
+        "1: skipped the backup due at 2026-11-01T11:00:00Z: the scheduled time was missed, and a later backup replaces it",
       ],
     ],
     [
       "one while another backup runs: it is skipped",
       { active: ["h-1"] },
       undefined,
-      ["1: the backup due at 2026-11-01T12:00:00Z is skipped: h-1 has not ended yet, and concurrencyPolicy is Forbid"],
+      ["1: skipped the backup due at 2026-11-01T12:00:00Z: h-1 is still running, and concurrencyPolicy is Forbid"],
     ],
     [
       "one too late: it is skipped",
       { startingDeadlineMs: 9000 },
       undefined,
       [
-        "1: the backup due at 2026-11-01T12:00:00Z is skipped: it is 10 seconds late, and startingDeadlineSeconds allows 9 seconds",
+        "1: skipped the backup due at 2026-11-01T12:00:00Z: it is 10 seconds late, and startingDeadlineSeconds allows 9 seconds",
       ],
     ],
     ["one just in time: it is begun", { startingDeadlineMs: 10_000 }, "12:00:00", []],
     [
       "one that cannot be begun: it is skipped",
-      { obstacle: "there is no EtcdCluster x" },
+      { obstacle: "EtcdCluster x does not exist" },
       undefined,
-      ["1: the backup due at 2026-11-01T12:00:00Z is skipped: there is no EtcdCluster x"],
+      ["1: skipped the backup due at 2026-11-01T12:00:00Z: EtcdCluster x does not exist"],
     ],
   ])("%s", (_what, change, begin, skips) => {
     const decision = scheduleDecision({ ...observation, ...change });

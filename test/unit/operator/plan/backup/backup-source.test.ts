@@ -5,7 +5,12 @@ import { etcdCluster } from "../../../../support/operator-objects.ts";
 import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
 
 const survivor: MemberStatus = { name: "x-2", phase: "Running", healthy: false };
-const lost: MemberStatus = { name: "x-1", phase: "Waiting", healthy: false, message: "x-1 waits with an empty volume" };
+const lost: MemberStatus = {
+  name: "x-1",
+  phase: "Waiting",
+  healthy: false,
+  message: "x-1 is waiting with an empty volume",
+};
 
 /** Without a quorum. */
 const cluster = {
@@ -33,8 +38,8 @@ test("a member that is asked for by name gives what it has", () => {
 });
 
 test("one that cannot give anything says why", () => {
-  const waits = "x-1 cannot give a snapshot yet: x-1 waits with an empty volume";
+  const waits = "x-1 cannot provide a snapshot yet: x-1 is waiting with an empty volume";
   expect(backupSource("x", cluster, "x-1")).toMatchObject({ reason: "NoHealthyMember", message: waits });
-  const unknown = "EtcdCluster x has no pod y-0: it has x-1, x-2";
+  const unknown = "EtcdCluster x has no pod y-0: its pods are x-1, x-2";
   expect(backupSource("x", cluster, "y-0")).toMatchObject({ reason: "NoSuchMember", message: unknown });
 });

@@ -61,7 +61,7 @@ describe("what is refused", () => {
     expect(progressing(observation)).toMatchObject({
       status: "False",
       reason: "ObjectRefused",
-      message: "exceeded quota; meanwhile: x-2 leaves the cluster",
+      message: "exceeded quota; meanwhile: removing x-2 from the cluster",
     });
   });
 

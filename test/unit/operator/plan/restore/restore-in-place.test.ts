@@ -33,6 +33,6 @@ test("what a survivor had takes no quorum's place that has come back meanwhile",
   expect(restoreInPlace(observation(true))).toMatchObject({
     kind: "Fail",
     reason: "QuorumReturned",
-    message: expect.stringContaining("nothing was touched") as string,
+    message: expect.stringContaining("nothing was changed") as string,
   });
 });

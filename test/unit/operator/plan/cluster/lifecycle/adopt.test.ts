@@ -61,20 +61,20 @@ test("without the wish nothing is founded beside them, and the status says how t
   const { step, reason, message } = plan({ ...fresh({ pods: [], claims: [left(0), left(2)] }), cluster });
   expect([step.kind, reason]).toEqual(["Wait", "ForeignVolume"]);
   expect(message).toBe(
-    "data-x-0, data-x-2: left by an earlier EtcdCluster x, and not touched. To go on with the data, set " +
-      "spec.bootstrap.adopt to former; to begin anew, delete the claims",
+    "data-x-0, data-x-2: retained from an earlier EtcdCluster x, and left unchanged. To reuse the data, set " +
+      "spec.bootstrap.adopt to former; to start empty, delete the PVCs",
   );
 });
 
 test("a wish for what is not there is said to be one", () => {
   const { reason, message } = plan(fresh({ pods: [], claims: [] }));
-  expect([reason, message]).toEqual(["AdoptionBlocked", expect.stringContaining("no claim of the EtcdCluster former")]);
+  expect([reason, message]).toEqual(["AdoptionBlocked", expect.stringContaining("no PVC of the EtcdCluster former")]);
 });
 
 test("data of two clusters are left alone until a person has chosen", () => {
   const { step, message } = plan(fresh({ pods: [onLeft(0, "c2", "former.r1"), onLeft(1), onLeft(2)] }));
   expect(step.kind).toBe("Wait");
-  expect(message).toContain("x-0 has data of cluster c2, x-1 has data of cluster c1");
+  expect(message).toContain("x-0 has data from cluster c2, x-1 has data from cluster c1");
 });
 
 test("the first member waits a minute for a word of the others", () => {
@@ -113,7 +113,7 @@ test("without a majority of what there was a person is asked", () => {
   const starting = pod(0, { process: { kind: "Starting", memberId: "m0" } });
   const { reason, message } = plan(fresh({ pods: [starting, waiting(1, "Lost"), waiting(2, "Empty")] }));
   expect(reason).toBe("AdoptionBlocked");
-  expect(message).toContain("x-1 waits with a volume that lost its data; x-2 waits with an empty volume");
+  expect(message).toContain("x-1 is waiting with a volume that has lost its data; x-2 is waiting with an empty volume");
 });
 
 test("claims that nobody has gone on with are not the cluster's: they are never deleted with its own", () => {

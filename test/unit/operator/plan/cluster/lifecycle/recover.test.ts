@@ -18,11 +18,14 @@ function asked(recovery: Partial<Recovery> = {}, second = unreachable(1)): Obser
 }
 
 test.each<readonly [words: string, observation: Observation]>([
-  ["x-7 is not a survivor: there is no such pod", asked({ member: "x-7" })],
-  ["x-0 waits with an empty volume", asked({ member: "x-0" })],
-  ["a majority of the members runs", asked({}, survivor(1))],
-  ["EtcdBackup b failed (no room); raise spec.recovery.attempt", asked({ backups: [{ ...BACKUP, state: "Failed" }] })],
-  ["x-2 has taken writes since", asked({ backups: [{ ...BACKUP, revision: 6 }] })],
+  ["x-7 is not a surviving member: the pod does not exist", asked({ member: "x-7" })],
+  ["x-0 is waiting with an empty volume", asked({ member: "x-0" })],
+  ["a majority of the members is running", asked({}, survivor(1))],
+  [
+    "EtcdBackup b failed (no room); increase spec.recovery.attempt",
+    asked({ backups: [{ ...BACKUP, state: "Failed" }] }),
+  ],
+  ["x-2 has accepted writes since", asked({ backups: [{ ...BACKUP, revision: 6 }] })],
 ])("a recovery is blocked, and says: %s", (words, observation) => {
   const { step, reason, message } = plan(observation);
   expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(words)]);

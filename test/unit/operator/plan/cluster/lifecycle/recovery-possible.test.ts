@@ -15,9 +15,9 @@ test("the member that knows most is named first, and what to write", () => {
   const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), LOST);
   expect(status).toBe("True");
   expect(message.split(". ")).toEqual([
-    "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none was seen)",
+    "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none observed)",
     "x-1 has revision 50, term 4, last contact 2026-01-02T03:04:05Z; later revisions would be lost (at least 20)",
-    'If the others cannot come back, write spec.recovery: {member: x-2, quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
+    'If the other members cannot return, set spec.recovery: {member: x-2, quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
   ]);
 });
 
@@ -51,11 +51,14 @@ test("members that are a majority need nobody's help, and one that is being stop
 test("as long as a volume may have data, nobody is told to restore an old backup", () => {
   const pods = [waiting(0, "Empty"), waiting(1, "Lost"), pod(2, { process: { kind: "Starting", memberId: "m2" } })];
   const { reason, message } = recoveryPossible(observed(3, { members: undefined, pods }), LOST);
-  expect([reason, message]).toEqual(["NoSurvivor", expect.stringMatching(/Its data may be there: x-2 is not ready/)]);
+  expect([reason, message]).toEqual([
+    "NoSurvivor",
+    expect.stringMatching(/The data may still exist: x-2 is not ready/),
+  ]);
   const podless = recoveryPossible(observed(3, { members: undefined, pods: pods.slice(0, 2) }), LOST);
-  expect(podless.message).toContain("Its data may be there: x-2 has no pod");
+  expect(podless.message).toContain("The data may still exist: x-2 has no pod");
   const empty = recoveryPossible(observed(2, { members: undefined, pods: pods.slice(0, 2) }), LOST);
-  expect(empty.message).toBe("no volume has a member's data: restore a backup in place");
+  expect(empty.message).toBe("no volume holds member data: restore a backup in place");
 });
 
 test("a learner has never had a say, and nobody is asked to recover what is well", () => {

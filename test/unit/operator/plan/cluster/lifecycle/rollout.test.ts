@@ -46,7 +46,7 @@ test("a pod that the kubelet calls ready stalls the rollout by the time in the s
   const row = { name: "x-2", phase: "Unreachable", healthy: false, lastContactTime: timestamp(ago(3)) } as const;
   expect(decide({ ready: true, sinceMs: ago(60), process: SILENT, silentSinceMs: ago(3) }, [row])).toMatchObject({
     reason: "RolloutStalled",
-    message: "the rollout is halted: x-2 does not answer",
+    message: "the rollout is stalled: x-2 does not respond",
   });
 });
 

@@ -169,7 +169,7 @@ describe("the status of a cluster", () => {
     [
       "with one member away is available and degraded",
       observed({ pods: [pod(0), pod(1), pod(2, { kind: "Unreachable" })] }),
-      { step: { kind: "Wait", retryMs: 5000 }, reason: "MemberUnhealthy", message: "example-2 does not answer" },
+      { step: { kind: "Wait", retryMs: 5000 }, reason: "MemberUnhealthy", message: "example-2 does not respond" },
       {
         Available: "True ClusterAvailable",
         Progressing: "False MemberUnhealthy",
