@@ -4,8 +4,8 @@ export function doublingBounds(first: number, count: number): readonly number[] 
 }
 
 /**
- * How often values fell into which bucket, and their sum. Plain numbers, so that observing costs next to nothing: names and
- * labels are given to them only when somebody asks.
+ * A histogram: the count of values in each bucket, and their sum. It holds plain numbers, so that an observation is
+ * cheap. Names and labels are added only at a scrape.
  */
 export class Distribution {
   readonly bounds: readonly number[];

@@ -20,7 +20,7 @@ import type { Settings } from "./settings.ts";
 import { tlsVersion } from "./tls-version.ts";
 import { tracingOf } from "./tracing.ts";
 
-/** Makes the configuration out of settings that have been validated; what still can be wrong is text within text. */
+/** Builds the configuration from validated settings. It can still reject a value that has its own inner syntax. */
 export function buildConfig(settings: Settings, defaultHost: string | undefined): Parsed<Config> {
   const autoCompaction = parseAutoCompaction(
     settings.get("auto-compaction-mode"),

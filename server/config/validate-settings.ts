@@ -11,7 +11,7 @@ const ELECTION_TIMEOUT_MAX_MS = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
 const FORMS_WITH_SOCKETS = 'in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket"';
 
-/** What makes the settings impossible, in etcd's sentences and in its order; nothing if they are sound. */
+/** Returns the first error in the settings, in etcd's wording and order, or undefined if they are valid. */
 export function invalidityOf(settings: Settings, { isFromFlags }: { isFromFlags: boolean }): string | undefined {
   const ofFlags = isFromFlags ? [advertisedClients] : [];
   for (const check of [

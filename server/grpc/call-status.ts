@@ -16,7 +16,7 @@ const MAX_MESSAGE_LENGTH = 4096;
 
 const utf8 = new TextEncoder();
 
-/** What a call ends with. */
+/** The HTTP/2 trailers that carry a call's final status. */
 export function trailersOf({ code, message }: Status): readonly HeaderField[] {
   if (code === Code.OK) return OK_TRAILERS;
   return [

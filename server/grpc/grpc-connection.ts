@@ -15,7 +15,7 @@ import type { SocketAccounts } from "./socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
 
-/** One client's connection: gives each request to whoever answers it. */
+/** One client connection. It routes each request to a gRPC or plain HTTP handler. */
 export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly session: HandledSession;
   readonly options: GrpcServerOptions;

@@ -15,9 +15,10 @@ const broughtBytes = new Map<Readable, number>();
 let allBroughtBytes = 0;
 
 /**
- * Passes a socket's input on in slices that share the turns of the event loop. Node reads up to 2 MiB of a socket at a time, and a
- * parser of HTTP/1.1 or of WebSockets cannot be stopped within what it is given: in chunks or pings of six bytes that takes a second.
- * It stands beneath the stream, because Node's server resumes a paused one whenever it likes. Nobody may listen for its data yet.
+ * Delivers a socket's input in slices, spread over event-loop iterations. Node reads up to 2 MiB from a socket at a
+ * time, and an HTTP/1.1 or WebSocket parser cannot stop within a chunk. With six-byte chunks or pings, that takes a
+ * second. The pacing sits below the stream, because Node's server resumes a paused stream at will. Call this before any
+ * `data` listener is added.
  */
 export function paceInput(socket: Readable): void {
   const early = takeUnread(socket);

@@ -26,7 +26,7 @@ export const MESSAGE_BYTES = 256;
 /** And each step that waits in their order: a frame of one byte makes one. */
 const STEP_BYTES = 512;
 
-/** The messages in a call's body, one after the other, compressed ones unpacked. */
+/** Splits a call's body into messages, and decompresses those that are compressed. */
 export class RequestMessages {
   readonly #encoding: string;
   readonly #maxBytes: number;

@@ -5,7 +5,7 @@ interface WithHandle {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null;
 }
 
-/** What the kernel has taken. A socket's public counters stand still until all of a write is done, however large it is. */
+/** The bytes that the kernel has accepted. A socket's public counters advance only when a whole write is done. */
 export function sentBytes(socket: Socket): number {
   const { _handle: handle } = socketBeneath(socket) as WithHandle;
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;

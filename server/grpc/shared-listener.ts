@@ -46,7 +46,7 @@ export interface ListenerOptions {
   readonly alsoPlain?: boolean;
 }
 
-/** One port for gRPC and plain HTTP, as etcd has it: the HTTP/2 preface tells them apart. */
+/** Serves gRPC and plain HTTP on one port, as etcd does. The HTTP/2 preface distinguishes them. */
 export class SharedListener {
   readonly #server: NetServer;
   readonly #sockets = new Set<Socket>();

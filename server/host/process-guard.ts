@@ -12,7 +12,7 @@ export const outsideClientWork = AsyncLocalStorage.snapshot();
 /** Work is entered from here, and Node puts back what was before: `current.run` copies the context twice, at five times the cost. */
 const nobody = new AsyncResource("ClientWork");
 
-/** The guard of this process. It also knows whose work an exception belongs to that nobody has caught. */
+/** Confines a bug to the client work that hit it. It also attributes uncaught exceptions to that work. */
 export class ProcessGuard implements ClientGuard {
   readonly #logger: Logger;
   #bugs = 0;

@@ -18,8 +18,8 @@ const PART_BYTES = 200;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Sends the bodies of answers as fast as the client's windows allow, a frame of each stream in turn. What has to wait, waits
- * here by stream.
+ * Sends response bodies as fast as the client's flow-control windows allow. Streams are served round-robin, one frame
+ * each, and unsent data is queued by stream.
  */
 export class DataSender<Owner> {
   /** Bytes that the connection as a whole may send. */

@@ -15,7 +15,7 @@ export interface ScrapableMetrics extends Metrics {
   text(): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
-/** The metrics of this process; its own (process_*, nodejs_*, and what stands for Go's) are among them. */
+/** Creates the metrics registry of this process, with the process_*, nodejs_* and go_* metrics. */
 export function prometheusMetrics(): ScrapableMetrics {
   const registry = new Registry();
   collectProcessMetrics(registry);

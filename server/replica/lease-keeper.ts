@@ -52,7 +52,7 @@ export interface LeaseKeeperOptions {
   readonly tallies?: NodeTallies | undefined;
 }
 
-/** Lets leases expire on the leader, and answers keep-alives and questions on every member by asking the leader. */
+/** Expires leases on the leader. Other members forward keep-alives and TTL requests to the leader. */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #timers: Timer[] = [];

@@ -11,7 +11,7 @@ export function isSecure(socket: Socket): boolean {
   return socket instanceof TLSSocket;
 }
 
-/** Undefined: the connection has no TLS. Reads the certificate each time. */
+/** Reads the client's identity from its certificate, on every call. Returns undefined without TLS. */
 export function tlsPeerOf(socket: Socket): TlsPeer | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
   // An empty object without a certificate, and null once the socket is closed, whatever the types say.

@@ -94,7 +94,7 @@ function decodeByType({ type, data }: WalRecord, file: string, offset: number): 
   }
 }
 
-/** Puts the items of a log together, as they are read from the snapshot `from` on. */
+/** Collects the WAL's records that follow the snapshot `from`, as they are read. */
 export class WalCollector {
   readonly #from: LogPosition;
   #metadata: Uint8Array | undefined;
