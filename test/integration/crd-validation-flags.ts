@@ -16,7 +16,7 @@ export function checkExtraArgs(server: BareApiServer, verdicts: Verdicts): void 
   );
   const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
   const { text } = server.kubectl(["create", "--dry-run=server", "-f", "-"], list);
-  const unguarded = reserved.filter((name) => !text.includes(`--${name} is set by the operator alone`));
+  const unguarded = reserved.filter((name) => !text.includes(`--${name} is managed by the operator`));
   verdicts.check(
     reserved.length > 35 && unguarded.length === 0,
     `extraArgs refuses the ${String(reserved.length)} flags of identity, addresses, safety and TLS ${unguarded.join(" ")}`,

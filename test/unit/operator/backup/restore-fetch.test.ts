@@ -65,7 +65,7 @@ test("a volume that is filled waits for a Restore permit, as the member that fin
   expect(judgeVolume(pod, contents)).toEqual({
     kind: "wait",
     volume: "Empty",
-    message: `the volume was restored from ${key} in volume at ${root}: it waits for a Restore permit`,
+    message: `the volume was restored from ${key} in volume at ${root}; waiting for a Restore permit`,
   });
   expect(readdirSync(data).toSorted()).toEqual(["member", "restored.json"]);
 });
