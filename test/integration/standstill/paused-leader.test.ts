@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
-import { timeLimit } from "../../support/time-limit.ts";
+import { isTimeJudged, timeLimit } from "../../support/time-limit.ts";
 
 async function started(electionTimeoutMs: number, ...more: readonly string[]): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
@@ -38,7 +38,7 @@ test("a leader that pauses for less than an election timeout stays the leader, a
 });
 
 test("when a leader pauses for longer, the other members accept writes meanwhile", async () => {
-  const cluster = await started(1000);
+  const cluster = await started(500);
   const leader = await leaderOf(cluster);
   const other = cluster.members.find((member) => member !== leader);
   process.kill(leader.pid, "SIGUSR2");
@@ -46,7 +46,7 @@ test("when a leader pauses for longer, the other members accept writes meanwhile
   await expect
     .poll(
       () =>
-        other?.client.put("others", "", 1000).then(
+        other?.client.put("others", "", isTimeJudged ? 200 : 1000).then(
           () => true,
           () => false,
         ),
