@@ -7,7 +7,7 @@ import { NODE_PACKAGES, NODE_VERSION } from "./pinned-node.ts";
  * and a snapshot makes a process grow by twice as much.
  */
 const MALLOC_ARENAS = 2;
-/** Threads of libuv's pool: WAL syncs must not queue behind reads, compactions and hashing (design decision 7). */
+/** Threads of libuv's pool: WAL syncs must not queue behind reads, compactions and hashing. */
 const THREAD_POOL_SIZE = 8;
 /**
  * MiB of the young generation: short-lived request objects should die there. Twice as much costs memory and makes each of

@@ -1,6 +1,6 @@
 import { messageOf } from "../base/message-of.ts";
 import type { Config } from "../config/config.ts";
-import { LogFile } from "../host/disk/log-file.ts";
+import { RotatingLogFile } from "../host/disk/rotating-log-file.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { logDestination } from "../observability/log-destination.ts";
 import { standardStream } from "../observability/standard-stream.ts";
@@ -17,7 +17,7 @@ export function memberLog({
   const outputs = logOutputs.map((output) => {
     if (output === "stderr" || output === "stdout") return standardStream(output);
     try {
-      return new LogFile(output, logRotation);
+      return new RotatingLogFile(output, logRotation);
     } catch (error) {
       const reason = messageOf(error);
       throw new CommandError(`cannot write the log file ${output} of --log-outputs: ${reason}`);

@@ -6,7 +6,7 @@ type Tree = string | { readonly [name: string]: Tree };
 const decoder = new TextDecoder();
 
 /**
- * The members as the store of etcd's 2.x API lists them, which a snapshot message carries beside the database (peer-protocol §5.6).
+ * The members as the store of etcd's 2.x API lists them, which a snapshot message carries beside the database.
  * Kvorum never reads it. etcd up to 3.6 applies every change of members to it as well, and panics if the member is not there.
  */
 export class V2Store {

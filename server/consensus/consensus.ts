@@ -28,7 +28,7 @@ import { HeartbeatPace } from "./heartbeat-pace.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
 import type { LogTallies } from "./log-tallies.ts";
-import { LogShortener } from "./log-shortener.ts";
+import { LogCompactor } from "./log-compactor.ts";
 import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
 import { entriesAfter, logInMemory } from "./raft-storage.ts";
@@ -68,7 +68,7 @@ export class Consensus implements Log {
   readonly #network: Network;
   readonly #leaving: LeavingLeader;
   readonly #stuckDisk: StuckDisk;
-  readonly #shortener: LogShortener;
+  readonly #shortener: LogCompactor;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
   readonly #ticker: Timer;
@@ -103,7 +103,7 @@ export class Consensus implements Log {
         if (this.#leaving.resign()) logger.warn("WAL write stalled for an election timeout; transferring leadership");
       },
     });
-    this.#shortener = new LogShortener({
+    this.#shortener = new LogCompactor({
       ...options,
       log: this.#log,
       onMarked: (tookMs) => {

@@ -4,12 +4,12 @@ import type { Network } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { LogShortener } from "./log-shortener.ts";
+import type { LogCompactor } from "./log-compactor.ts";
 
 export interface SnapshotSendingOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
   readonly log: Pick<MemoryStorage, "firstIndex">;
-  readonly shortener: Pick<LogShortener, "sending">;
+  readonly shortener: Pick<LogCompactor, "sending">;
   readonly network: Pick<Network, "sendSnapshot">;
   readonly client: Pick<LogClient, "offerSnapshot">;
   /** Raft was told something. */

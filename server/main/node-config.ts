@@ -2,7 +2,7 @@ import type { Config } from "../config/config.ts";
 import { machineMemoryBytes } from "../host/machine-memory.ts";
 import { memoryLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
-import { callersMs } from "./listeners/early-callers.ts";
+import { callersMs } from "./listeners/early-peers.ts";
 
 /** Decoded records kept in memory for reads. */
 const VALUE_CACHE_BYTES = 16 * 1024 * 1024;

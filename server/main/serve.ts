@@ -1,4 +1,4 @@
-import { observeNode } from "../api/telemetry/node-metrics.ts";
+import { registerNodeMetrics } from "../api/telemetry/node-metrics.ts";
 import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
@@ -50,7 +50,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
       peerServer.stop();
       await tracer?.close();
     });
-    observeNode(node, metrics, nodeIdentity(config));
+    registerNodeMetrics(node, metrics, nodeIdentity(config));
     observeEventLoopDelay(metrics);
     const http = new ClientHttp({ config, logger, sources: nodeHttpSources(node, metrics) });
     clientPort.startProbes(http.probes);

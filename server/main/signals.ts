@@ -2,7 +2,7 @@
 const HANGUP_VARIABLE = "KVORUM_SIGHUP";
 
 /**
- * Runs once when the process is asked to stop; afterwards the signal acts as if nobody had caught it (etcd-surface §7). As in
+ * Runs once when the process is asked to stop; afterwards the signal acts as if nobody had caught it. As in
  * Go, a process that was started with SIGHUP ignored, by `nohup`, outlives its terminal. Without the launcher that is not
  * known, and a member that lives on does less harm.
  */

@@ -24,7 +24,7 @@ import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
 import { peerCalls } from "../transport/peer-calls.ts";
 import { PeerClient } from "../transport/peer-client.ts";
-import { earlyCallers } from "./listeners/early-callers.ts";
+import { earlyPeers } from "./listeners/early-peers.ts";
 import { foundingConfig } from "./founding-config.ts";
 import type { PeerServer } from "./listeners/peer-server.ts";
 import { nodeConfig } from "./node-config.ts";
@@ -107,7 +107,7 @@ export async function startMember({
       lock: supervision?.lock ?? ((path) => lockFolder(path, logger)),
       beforeTakingPart: supervision?.beforeTakingPart,
       // Under the operator a permit says whether a cluster may be founded.
-      earlyCallers: supervision ? undefined : () => earlyCallers(config, peerServer),
+      earlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
       callsFrom: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
       openLog: await peerServer.prepare(settings),
       onRemoved(advice) {

@@ -85,7 +85,7 @@ export interface NodeWorld {
   readonly callsFrom: (clusterId: ClusterId | undefined) => PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
-  readonly earlyCallers?: EarlyCallers | undefined;
+  readonly earlyPeers?: EarlyCallers | undefined;
   /**
    * Awaited once the member's log is on disk and before it says or hears anything: what has to be durable before others
    * can know of this member. If it rejects, the start has failed and nobody has heard of it.

@@ -15,7 +15,7 @@ import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
 import { FactReactions } from "../replica/fact-reactions.ts";
 import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
 import { Leadership } from "../replica/leadership.ts";
-import { LeaseKeeper } from "../replica/lease-keeper.ts";
+import { LeaseExpiry } from "../replica/lease-expiry.ts";
 import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
@@ -51,7 +51,7 @@ export class NodeRuntime {
   readonly #log: Log;
   readonly #reactions: FactReactions;
   readonly #versions: VersionMonitor;
-  readonly #leases: LeaseKeeper;
+  readonly #leases: LeaseExpiry;
   readonly #changes: MemberChanges;
   readonly #corruption: CorruptionCheck;
   readonly #transfer: LeaderTransfer;
@@ -79,7 +79,7 @@ export class NodeRuntime {
     this.#reactions = this.#makeReactions();
     const shared = { selfId, replica, leadership, clock, calls: this.#calls, logger, propose: this.#propose };
     this.#versions = new VersionMonitor({ ...shared, log: this.#log });
-    this.#leases = new LeaseKeeper({
+    this.#leases = new LeaseExpiry({
       ...shared,
       workQueue: this.#state.workQueue,
       tallies: this.#state.tallies,

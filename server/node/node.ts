@@ -14,7 +14,7 @@ import type { Compactor } from "../replica/store/compactor.ts";
 import type { Defragmenter } from "../replica/store/defragmenter.ts";
 import type { Hashing } from "../replica/integrity/hashing.ts";
 import type { Leadership } from "../replica/leadership.ts";
-import type { LeaseKeeper } from "../replica/lease-keeper.ts";
+import type { LeaseExpiry } from "../replica/lease-expiry.ts";
 import type { Logins } from "../replica/logins.ts";
 import type { MemberService } from "../replica/members/member-service.ts";
 import type { NodeConfig } from "./node-options.ts";
@@ -49,7 +49,7 @@ export interface NodeParts {
   readonly readGate: ReadGate;
   readonly reader: StoreReader;
   readonly watchers: Watchers;
-  readonly leases: LeaseKeeper;
+  readonly leases: LeaseExpiry;
   readonly logins: Logins;
   readonly members: MemberService;
   readonly compactor: Compactor;
@@ -106,7 +106,7 @@ export class Node {
     return this.#parts.leadership;
   }
 
-  get leases(): LeaseKeeper {
+  get leases(): LeaseExpiry {
     return this.#parts.leases;
   }
 

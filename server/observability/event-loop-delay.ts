@@ -18,7 +18,7 @@ const LAG: Readonly<Record<string, { readonly help: string; readonly read: (dela
 };
 
 /**
- * How late the event loop was since the last scrape: what holds it delays heartbeats and answers (design decision 12). Node
+ * How late the event loop was since the last scrape: what holds it delays heartbeats and answers. Node
  * measures each turn as it ends; a timer that looks would be most of what an idle member does.
  */
 export function observeEventLoopDelay(metrics: Pick<Metrics, "gaugeOf">): void {

@@ -3,7 +3,7 @@ import { messageOf } from "../base/message-of.ts";
 
 /**
  * A file operation failed: full, missing, refused, held by another process, unreadable. It names what was done
- * to which path; the cause carries the system's words. A failed write or sync is never retried: design decision 13.
+ * to which path; the cause carries the system's words. A failed write or sync is never retried.
  * Of a limit that was reached it also says what to do: whoever reads the last line can mend that at once.
  */
 export class DiskError extends ExplainedError {

@@ -13,7 +13,7 @@ export interface DiskFile {
    * given (at least `length` bytes, not to be touched meanwhile): whoever reads much keeps its memory steady so.
    */
   read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
-  /** Data and size are on disk when it resolves (fdatasync). A failure must end the process: design decision 13. */
+  /** Data and size are on disk when it resolves (fdatasync). A failure must end the process. */
   datasync(): Promise<void>;
   size(): Promise<number>;
   /** Reserves space and sets the size; new bytes read as zero. */

@@ -67,7 +67,7 @@ export interface PeerVersion {
   /** "not_decided" before the cluster has a version. */
   readonly etcdcluster: string;
   readonly storage: string;
-  /** Present only on Kvorum members: the release. Its presence allows ConfChangeV2 (design decision 5). */
+  /** Present only on Kvorum members: the release. Its presence allows ConfChangeV2. */
   readonly kvorum?: string;
 }
 
@@ -95,7 +95,7 @@ export interface RemoteMember {
   readonly isLearner: boolean;
 }
 
-/** Requests to another member's peer port (peer-protocol §1). They reject with a DomainError, the peer's answer, or a PeerCallError. */
+/** Requests to another member's peer port. They reject with a DomainError, the peer's answer, or a PeerCallError. */
 export interface PeerCalls {
   version(peerUrls: readonly string[], timeoutMs: number): Promise<PeerVersion>;
   members(peerUrls: readonly string[], timeoutMs: number): Promise<RemoteMembers>;

@@ -6,7 +6,7 @@ import type { PeerQuestions } from "../ports/peer-handlers.ts";
 import type { Replica } from "../volume/replica.ts";
 import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";
-import type { LeaseKeeper } from "./lease-keeper.ts";
+import type { LeaseExpiry } from "./lease-expiry.ts";
 import type { MemberChanges } from "./members/member-changes.ts";
 
 export interface PeerQuestionsOptions {
@@ -16,7 +16,7 @@ export interface PeerQuestionsOptions {
   /** Who the members are before the log tells it. */
   readonly founders: readonly RemoteMember[];
   /** These ask the peers themselves, so they are there a little later. */
-  readonly leases: () => LeaseKeeper;
+  readonly leases: () => LeaseExpiry;
   readonly changes: () => MemberChanges;
   readonly linearizable: () => Promise<void>;
 }

@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 /** From the begin of an attempt that fails to the next one: this at first, twice as long after each further failure. */
 const FIRST_WAIT_MS = 100;
 const MAX_WAIT_MS = 1000;
-/** A closed port burdens nobody, and a process that opens it on an empty disk has to hear of its cluster soon (`main/listeners/early-callers`). */
+/** A closed port burdens nobody, and a process that opens it on an empty disk has to hear of its cluster soon (`main/listeners/early-peers`). */
 const MAX_REFUSED_WAIT_MS = 200;
 
 export interface DialGateOptions {

@@ -4,7 +4,7 @@ import type { LeaseTimeToLive } from "../ports/network.ts";
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from "../proto/gen/lease_pb.js";
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "../proto/gen/rpc_pb.js";
 
-/** The messages by which a member asks the leader about a lease (peer-protocol §1, /leases). */
+/** The messages by which a member asks the leader about a lease (`/leases`). */
 
 export function encodeRenewal(id: LeaseId): Uint8Array {
   return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: id }));

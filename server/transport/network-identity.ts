@@ -15,7 +15,7 @@ export interface NetworkIdentity {
   readonly localPeerUrls: readonly string[];
 }
 
-/** What every request to a raft endpoint carries (peer-protocol §1). */
+/** What every request to a raft endpoint carries. */
 export function raftHeaders({
   selfId,
   clusterId,

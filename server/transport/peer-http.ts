@@ -26,7 +26,7 @@ export const PEER_SERVER_OPTIONS: ServerOptions = {
 /** Answers a request of a peer; rejects with a bug. */
 export type PeerHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
-/** Serves everything on the peer port (peer-protocol §1). */
+/** Serves everything on the peer port. */
 export function peerHttpHandler(options: PeerPortOptions): PeerHandler {
   const raft = new RaftHttp(options);
   return (request, response) => {

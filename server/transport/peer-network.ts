@@ -39,7 +39,7 @@ export interface PeerNetworkOptions extends NetworkIdentity, Pick<PeerDataOption
 }
 
 /**
- * etcd's peer protocol (peer-protocol §2). Each member opens two streams to every other to hear it; what it has to say
+ * etcd's peer protocol. Each member opens two streams to every other to hear it; what it has to say
  * goes into the streams that the others have opened (`attach`), or by POST while there are none. Members are told apart
  * by their ids: two of them may have the same URL.
  */

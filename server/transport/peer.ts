@@ -168,7 +168,7 @@ export class Peer {
   }
 
   /**
-   * Queues a message on the best channel that there is (peer-protocol §2.2); `flush` sends it. A proposal leaves now or is
+   * Queues a message on the best channel that there is; `flush` sends it. A proposal leaves now or is
    * lost: later nobody may want it any more, and from here it could not be taken back.
    */
   queue(message: Message, shared: EncodedEntries): void {

@@ -13,7 +13,7 @@ import { SnapshotReceiver } from "./snapshot-receiver.ts";
 /** The longest message that is taken by POST; raft's own are about 1 MiB. */
 const MAX_POST_BYTES = 64 * 1024 * 1024;
 
-/** The endpoints below /raft: pipeline, streams, snapshots, probing; checked in etcd's order (peer-protocol §1). */
+/** The endpoints below /raft: pipeline, streams, snapshots, probing; checked in etcd's order. */
 export class RaftHttp {
   readonly #options: PeerPortOptions;
   readonly #snapshots: SnapshotReceiver;

@@ -19,7 +19,7 @@ interface Reception {
 }
 
 /**
- * Takes snapshots in (peer-protocol §2.5): the message, then the database as it comes, at the pace of the disk. There is
+ * Takes snapshots in: the message, then the database as it comes, at the pace of the disk. There is
  * one at a time. Another one waits while that is still useful, and ends it if not; only that of the latest leader waits.
  */
 export class SnapshotReceiver {

@@ -29,7 +29,7 @@ export interface SnapshotTransfer {
 }
 
 /**
- * Streams a snapshot by POST /raft/snapshot (peer-protocol §2.5): the message, then the database as fast as the peer
+ * Streams a snapshot by POST /raft/snapshot: the message, then the database as fast as the peer
  * takes it. Resolves with the peer's answer; a transfer that fails or stalls rejects, and its request is cut short,
  * so that the peer never takes a part for the whole.
  */

@@ -63,17 +63,17 @@ export type EarlyCallers = () => Promise<readonly string[]>;
 export async function bootstrapNew(
   cluster: InitialCluster,
   calls: PeerCalls,
-  earlyCallers?: EarlyCallers,
+  earlyPeers?: EarlyCallers,
 ): Promise<Identity> {
   const identity = newClusterIdentity(cluster);
   const { selfId, peers } = identity;
   const founders = peers.filter(({ id }) => id !== selfId).map(({ peerUrls }) => peerUrls);
-  const callers = founders.length === 0 && earlyCallers ? await earlyCallers() : [];
+  const callers = founders.length === 0 && earlyPeers ? await earlyPeers() : [];
   await refuseSecondBirth(identity, [...founders, ...callers.map((url) => [url])], calls);
   return identity;
 }
 
-/** What each member of a new cluster finds out by itself: its id, the cluster's, and the same first entries (peer-protocol §5.2). */
+/** What each member of a new cluster finds out by itself: its id, the cluster's, and the same first entries. */
 export function newClusterIdentity(cluster: InitialCluster): Identity {
   const members = withIds(cluster);
   const self = must(members.find((member) => member.name === cluster.selfName));
@@ -102,7 +102,7 @@ export interface JoinWorld {
   readonly sameUrls?: SameUrls | undefined;
 }
 
-/** The identity of a member that was added to a running cluster (peer-protocol §5.5). */
+/** The identity of a member that was added to a running cluster. */
 export async function bootstrapExisting(cluster: InitialCluster, world: JoinWorld): Promise<Identity> {
   const { calls, logger, sameUrls } = world;
   const others = cluster.members.filter((member) => member.name !== cluster.selfName);

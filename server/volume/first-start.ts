@@ -25,10 +25,10 @@ export const EMPTY_CONF_STATE = {
  * gets its name, then the log's first entry is written. Only for a data dir in which nothing has ever been kept.
  */
 export async function begin(options: RecoverOptions): Promise<RecoveredMember> {
-  const { disk, folder, cluster, clusterState, calls, earlyCallers } = options;
+  const { disk, folder, cluster, clusterState, calls, earlyPeers } = options;
   const identity =
     clusterState === "new"
-      ? await bootstrapNew(cluster, calls, earlyCallers)
+      ? await bootstrapNew(cluster, calls, earlyPeers)
       : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
   await discardStores(disk, folder);
   const origin = clusterState === "new" ? NO_DATA : undefined;

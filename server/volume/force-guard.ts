@@ -14,10 +14,7 @@ const ANSWER_MS = 2000;
 /** How long the members that run have to elect a leader: this one may have been theirs until a moment ago. */
 const ELECTION_MS = 5000;
 
-type World = Pick<
-  RecoverOptions,
-  "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "earlyCallers"
->;
+type World = Pick<RecoverOptions, "disk" | "folder" | "calls" | "clock" | "logger" | "forcesNewCluster" | "earlyPeers">;
 
 interface Forcing {
   readonly clusterId: ClusterId;
@@ -70,8 +67,8 @@ export async function checkForce({ clusterId, others, kept }: Forcing, world: Wo
 }
 
 /** Members that have joined since these data were written are known by their calls. */
-async function strangers(known: readonly PeerAddress[], { earlyCallers }: World): Promise<readonly PeerAddress[]> {
-  const urls = (await earlyCallers?.()) ?? [];
+async function strangers(known: readonly PeerAddress[], { earlyPeers }: World): Promise<readonly PeerAddress[]> {
+  const urls = (await earlyPeers?.()) ?? [];
   return urls
     .filter((url) => !known.some(({ peerUrls }) => peerUrls.includes(url)))
     .map((url) => ({ id: NO_NODE, peerUrls: [url] }));

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { ClusterId, NodeId } from "../base/ids.ts";
 
-/** A member's id from where it listens: etcd's rule, so that every member of a new cluster finds the same (peer-protocol §5.1). */
+/** A member's id from where it listens: etcd's rule, so that every member of a new cluster finds the same. */
 export function memberId(peerUrls: readonly string[], token: string, unixSeconds?: number): NodeId {
   const text = peerUrls.toSorted().join("") + token + (unixSeconds === undefined ? "" : String(unixSeconds));
   return firstEightBytes(createHash("sha1").update(text).digest());

@@ -19,7 +19,7 @@ export interface PermitTaker extends Pod {
 
 /**
  * Why a permit, whose signature is right, does not start this pod on what its volume holds; undefined: it does. The
- * permit, the pod, the owner file and the data all have to agree (design decision 9).
+ * permit, the pod, the owner file and the data all have to agree.
  */
 export function refusalOfPermit(
   permit: Permit,

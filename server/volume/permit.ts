@@ -8,7 +8,7 @@ import type { InitialMember } from "./bootstrap.ts";
 export type PermitMode = "New" | "Join" | "Restore" | "Adopt";
 
 /**
- * The operator's leave to start a member on a volume that holds none yet, for one pod and one time (design decision 9).
+ * The operator's leave to start a member on a volume that holds none yet, for one pod and one time.
  * Its JSON is what the operator signs and what the volume's owner file keeps.
  */
 export type Permit = PermitOf<"New"> | PermitOf<"Restore"> | JoinPermit | AdoptPermit;

@@ -30,7 +30,7 @@ export interface RecoverOptions {
   readonly calls: PeerCalls;
   /** Compares the peer URLs of a member that joins; letter for letter if it is not given. */
   readonly sameUrls?: SameUrls | undefined;
-  readonly earlyCallers?: EarlyCallers | undefined;
+  readonly earlyPeers?: EarlyCallers | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lock: (folder: string) => Promise<DiskLock>;

@@ -4,7 +4,7 @@ import { patchStatus } from "../../kube/patch-status.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { deletionStep, type DeletionStep } from "../../plan/backup/backup-deletion.ts";
-import { waitingSince } from "../../plan/backup/backup-message.ts";
+import { waitingSince } from "../../plan/backup/status-message.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { EVENT_REASONS } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";

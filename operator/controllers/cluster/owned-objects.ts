@@ -22,7 +22,7 @@ import type { WantedPart } from "../../resources/wanted-objects.ts";
 import { wasFounded } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { ControllerWorld } from "../controller-world.ts";
-import { applyCertificate, certificateState, removeCertificate } from "../tls/certificate-parts.ts";
+import { applyCertificate, certificateState, removeCertificate } from "../tls/owned-certificates.ts";
 import { ownSecret } from "../tls/certificate-secret.ts";
 import { findOwn } from "../find-own.ts";
 import { ownObject } from "../own-object.ts";

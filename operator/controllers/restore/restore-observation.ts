@@ -9,7 +9,7 @@ import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { BY_CLUSTER } from "../informers.ts";
-import { restoreJobOutcome } from "../cluster/observe/observe-filling.ts";
+import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
 import { sourceJobOutcome } from "./source-job.ts";
 
 /** Builds the observation that `restoreStep` decides on, from the informer caches. */

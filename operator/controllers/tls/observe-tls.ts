@@ -11,7 +11,7 @@ import { adoptedRecord, adoptionNotice } from "../cluster/claim-records.ts";
 import type { ClusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { hasProvidedCa } from "./provided-ca.ts";
-import { observeAuthority } from "./observe-authority.ts";
+import { observeCa } from "./observe-ca.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
 /** What decides about TLS: the pods say by their commands how they take clients. */
@@ -88,6 +88,6 @@ export function observedTls(
   if (judged.length === 0) return now;
   const renewalMs = Math.min(...judged.map((each) => each.renewalMs));
   const expiryMs = Math.min(...judged.map((each) => each.expiryMs));
-  const { change } = observeAuthority(world, cluster);
+  const { change } = observeCa(world, cluster);
   return { ...now, ...(renewalMs < Infinity && { renewalMs }), expiryMs, ...(change && { authorityChange: change }) };
 }

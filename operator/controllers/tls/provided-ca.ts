@@ -6,7 +6,7 @@ import type { WantedCertificate } from "../../resources/cluster-certificates.ts"
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { issuedAuthorityName, LABELS } from "../../types/names.ts";
 import type { ControllerWorld } from "../controller-world.ts";
-import { requestAuthority } from "./request-authority.ts";
+import { requestCa } from "./request-ca.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 type Caches = Pick<ControllerWorld, "informers" | "clock">;
@@ -32,7 +32,7 @@ export async function takenAuthority(
   wanted: WantedCertificate,
 ): Promise<Readonly<Record<string, string>>> {
   const request = authorityRequest(cluster);
-  if (request) await requestAuthority(world, cluster, request);
+  if (request) await requestCa(world, cluster, request);
   const given = givenAuthority(world, cluster);
   const secret = `Secret ${givenName(cluster)}`;
   if (!given) {

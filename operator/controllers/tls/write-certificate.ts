@@ -16,7 +16,7 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { findOwn } from "../find-own.ts";
 import { hasProvidedCa, takenAuthority } from "./provided-ca.ts";
 import { inheritedData, leafData } from "./leaf-data.ts";
-import { observeAuthority } from "./observe-authority.ts";
+import { observeCa } from "./observe-ca.ts";
 import { ownObject } from "../own-object.ts";
 import { StepError } from "../cluster/steps/step-error.ts";
 
@@ -71,7 +71,7 @@ async function authorityData(
   wanted: WantedCertificate,
   former: SecretData | undefined,
 ): Promise<Readonly<Record<string, string>>> {
-  if (observeAuthority(world, cluster).endsAnnouncement) return announced(world.clock.unixMs());
+  if (observeCa(world, cluster).endsAnnouncement) return announced(world.clock.unixMs());
   const made = hasProvidedCa(cluster, wanted)
     ? await takenAuthority(world, cluster, wanted)
     : await issuedData(world, cluster, wanted, former);

@@ -2,7 +2,7 @@ import type { JobResult } from "../../types/job-result.ts";
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
-import { clipped, waitingSince } from "./backup-message.ts";
+import { clipped, waitingSince } from "./status-message.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
 

@@ -5,7 +5,7 @@ import {
   type EtcdBackupScheduleStatus,
 } from "../../types/etcd-backup-schedule.ts";
 import type { ScheduleDecision } from "./backup-schedule.ts";
-import { clipped } from "./backup-message.ts";
+import { clipped } from "./status-message.ts";
 import { retentionOf, type ObservedSchedule } from "./observed-schedule.ts";
 import { retainedBeyond } from "./retention.ts";
 

@@ -1,6 +1,6 @@
 import type { HexId } from "../../types/hex-id.ts";
 import { podName } from "../../types/names.ts";
-import { since } from "./decide.ts";
+import { since } from "./make-decision.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 
 /**

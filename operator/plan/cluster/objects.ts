@@ -1,4 +1,4 @@
-import { RETRY_MS, wait } from "./decide.ts";
+import { RETRY_MS, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
 import type { ObjectKind } from "./object-kind.ts";
 import type { ClusterObject, Observation } from "./observation.ts";

@@ -1,4 +1,4 @@
-import { RETRY_MS, wait } from "./decide.ts";
+import { RETRY_MS, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
 import { complaint, isHealthy, podAt } from "./member-pod.ts";
 import { type Quorate, voters } from "./quorum.ts";

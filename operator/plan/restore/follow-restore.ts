@@ -1,7 +1,7 @@
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { podName, restoreJobName } from "../../types/names.ts";
-import { clipped } from "../backup/backup-message.ts";
+import { clipped } from "../backup/status-message.ts";
 import type { JobTrouble } from "../backup/job-outcome.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 

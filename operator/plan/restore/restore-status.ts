@@ -1,7 +1,7 @@
 import { setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/etcd-restore.ts";
 import type { JobTrouble } from "../backup/job-outcome.ts";
-import { clipped, waitingSince } from "../backup/backup-message.ts";
+import { clipped, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 

@@ -1,7 +1,7 @@
 import { setCondition } from "../../types/condition.ts";
 import type { EtcdUser, EtcdUserStatus } from "../../types/etcd-user.ts";
 import type { UserReason } from "../../types/user-reason.ts";
-import { clipped } from "../backup/backup-message.ts";
+import { clipped } from "../backup/status-message.ts";
 
 /** Computes the status of an EtcdUser. Its Ready condition is True only for the reason UserReady. */
 export function userStatus(

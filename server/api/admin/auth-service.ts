@@ -9,7 +9,7 @@ import type { Command } from "../../replica/command.ts";
 import type { CallContext, Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";
 import { login } from "./login.ts";
 import { refuseOnLearner } from "../refusals.ts";
@@ -80,7 +80,10 @@ async function hashed(hasher: PasswordHasher, password: string): Promise<string>
 /** The status for everybody but a caller with a bad token. It is read, so that strangers cannot fill the log. */
 async function openStatus(node: Node, access: Access, call: CallContext): Promise<AuthStatusResponse> {
   refuseOnLearner(node);
-  await passGate(node, answerGates["/etcdserverpb.Auth/AuthStatus"](undefined, node.machine.compatibility));
+  await awaitConsistency(
+    node,
+    consistencyLevels["/etcdserverpb.Auth/AuthStatus"](undefined, node.machine.compatibility),
+  );
   await access.caller(call);
   const { isEnabled: enabled, revision } = node.machine.auth;
   return create(AuthStatusResponseSchema, { header: headerOf(node), enabled, authRevision: BigInt(revision) });

@@ -11,7 +11,7 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import type { Implementation } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { memberHeader, memberMessage, memberMessages } from "./member-message.ts";
 import { checkPeerUrls, MAX_PEER_URLS } from "./peer-urls.ts";
@@ -45,7 +45,7 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
     async memberList(request, call) {
       refuseOnLearner(node);
       await access.requireCaller(call);
-      await passGate(node, answerGates["/etcdserverpb.Cluster/MemberList"](request));
+      await awaitConsistency(node, consistencyLevels["/etcdserverpb.Cluster/MemberList"](request));
       return create(MemberListResponseSchema, answer());
     },
     async memberPromote(request, call) {

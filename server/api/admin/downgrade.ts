@@ -9,7 +9,7 @@ import {
   type DowngradeResponse,
 } from "../../proto/gen/rpc_pb.js";
 import { Code, RpcError } from "../../rpc/status.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";
 
 /** Major, minor and patch with what may follow it, or the first two alone. */
@@ -57,7 +57,7 @@ async function enable(node: Node, wanted: string, asker: Asker): Promise<Downgra
 
 /** Where there is nothing to cancel etcd writes that into its log only. */
 async function cancel(node: Node, asker: Asker): Promise<DowngradeResponse> {
-  await passGate(node, answerGates["/etcdserverpb.Maintenance/Downgrade"]);
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   if (node.machine.membership.downgrade.isEnabled) {
     const { fault } = await node.propose({ downgradeInfoSet: { enabled: false } }, undefined, asker);
     if (fault !== undefined) throw new DomainError(fault);
@@ -66,7 +66,7 @@ async function cancel(node: Node, asker: Asker): Promise<DowngradeResponse> {
 }
 
 async function check(node: Node, target: string): Promise<void> {
-  await passGate(node, answerGates["/etcdserverpb.Maintenance/Downgrade"]);
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Downgrade"]);
   const { clusterVersion, downgrade: job } = node.machine.membership;
   if (clusterVersion === undefined) throw new DomainError("cluster-version-unavailable");
   const [major = 0, minor = 0] = clusterVersion.split(".").map(Number);

@@ -5,7 +5,7 @@ import type { AuthenticateRequest, AuthenticateResponse } from "../../proto/gen/
 import type { CallContext } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { writeAs } from "../write.ts";
 
 /** How often a login starts anew because users or roles have changed while the password was looked at. */
@@ -30,7 +30,7 @@ export async function login(
   call: CallContext,
 ): Promise<AuthenticateResponse> {
   const { node, access } = options;
-  await passGate(node, answerGates["/etcdserverpb.Auth/Authenticate"]);
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Auth/Authenticate"]);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const revision = await checkedRevision(options, name, password, call);
     refuseWithoutTokens(access);

@@ -24,7 +24,7 @@ import {
 import type { CallContext, Implementation, StreamCall } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { alarmName } from "./alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
@@ -101,7 +101,7 @@ async function alarm(node: Node, access: Access, request: AlarmRequest, call: Ca
     return write<AlarmResponse>(node, access, call, { alarm: request });
   }
   await access.requireCaller(call);
-  await passGate(node, answerGates["/etcdserverpb.Maintenance/Alarm"](request));
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.Maintenance/Alarm"](request));
   const all = node.machine.alarms.list(request.alarm);
   const alarms = all.filter(({ memberID }) => request.memberID === 0n || memberID === request.memberID);
   return create(AlarmResponseSchema, { header: headerOf(node), alarms });

@@ -17,7 +17,7 @@ import type {
 } from "../../proto/gen/rpc_pb.js";
 import type { CallContext, Implementation } from "../../rpc/service.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completed, completeHeader } from "../header.ts";
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from "./kv-checks.ts";
 import { rangeStream } from "./range-stream.ts";
@@ -40,7 +40,7 @@ export function kvService(
       refuseOnLearner(node, request.serializable);
       checkRange(request);
       return timed(node, "Range", () => {
-        const passing = passGate(node, answerGates["/etcdserverpb.KV/Range"](request));
+        const passing = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request));
         return passing ? passing.then(() => rangeFor(request, call)) : rangeFor(request, call);
       });
     },
@@ -131,7 +131,7 @@ function* answerOf(node: Node, request: RangeRequest, { consumer }: CallContext)
 }
 
 async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
-  await passGate(node, answerGates["/etcdserverpb.KV/Txn"](request));
+  await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request));
   if (!access.isEnabled) return readTxnNow(node, request, call);
   const check = (caller: Caller): void => checkTxnPermitted(node.machine, caller, request);
   return access.readFor(call, check, () => readTxnNow(node, request, call));

@@ -16,7 +16,7 @@ import { hasRevisionBounds } from "../../proto/revision-bounds.ts";
 import type { StreamCall } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
-import { answerGates, passGate } from "../answer-gates.ts";
+import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completeHeader } from "../header.ts";
 import { checkRange } from "./kv-checks.ts";
 import { patientDrain } from "../patient-drain.ts";
@@ -39,7 +39,7 @@ export async function rangeStream(node: Node, access: Access, call: RangeCall): 
   for await (const request of call.requests) {
     checkRange(request);
     checkStreamable(request);
-    await passGate(node, answerGates["/etcdserverpb.KV/RangeStream"](request));
+    await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/RangeStream"](request));
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
     await access.readFor(call, check, () => sendPieces(node, request, call));
     return;

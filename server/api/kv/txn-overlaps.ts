@@ -5,7 +5,7 @@ import { lowerBound } from "../../base/sorted-array.ts";
 import { sortInSlices } from "../../base/sort-in-slices.ts";
 import type { Slices } from "../../base/slices.ts";
 import type { RequestOp } from "../../proto/gen/rpc_pb.js";
-import { CoverCount } from "./cover-count.ts";
+import { IntervalCounter } from "./interval-counter.ts";
 
 /** Operations looked at between two pauses. */
 const SLICE_OPS = 2000;
@@ -74,14 +74,14 @@ class Writes {
 class Walk {
   /** All keys that are put, once and in order: a delete is the part of them that it covers. */
   readonly #keys: readonly ByteString[];
-  readonly #written: CoverCount;
+  readonly #written: IntervalCounter;
   /** What has been written so far, as pairs of positions in `keys`. */
   readonly #journal: number[] = [];
   #sincePause = 0;
 
   constructor(keys: readonly ByteString[]) {
     this.#keys = keys;
-    this.#written = new CoverCount(keys.length);
+    this.#written = new IntervalCounter(keys.length);
   }
 
   *list(operations: readonly RequestOp[]): Slices<void> {

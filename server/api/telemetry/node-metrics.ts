@@ -11,7 +11,7 @@ import { registerLegacyStoreMetrics } from "./legacy-store-metrics.ts";
 import { registerProxyMetrics } from "./proxy-metrics.ts";
 
 /** Registers a member's metrics under etcd's names, so that etcd's alerts and dashboards work unchanged. */
-export function observeNode(node: Node, metrics: Metrics, identity: NodeIdentity): void {
+export function registerNodeMetrics(node: Node, metrics: Metrics, identity: NodeIdentity): void {
   registerIdentityMetrics(node, metrics, identity);
   registerConsensusMetrics(node, metrics);
   registerKeyValueMetrics(node, metrics);

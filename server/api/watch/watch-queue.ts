@@ -14,7 +14,7 @@ import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
 import { HeldRevisions } from "./held-revisions.ts";
 import { bytesIn, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
-import { WatchPace } from "./watch-pace.ts";
+import { WatchBatcher } from "./watch-batcher.ts";
 import { MAX_MERGED_BYTES, WatchSender, type ResponseForm, type WatchSenderOptions } from "./watch-sender.ts";
 
 /**
@@ -91,7 +91,7 @@ export class WatchQueue {
   readonly #options: WatchQueueOptions;
   readonly #tallies: Node["tallies"]["watches"];
   readonly #sender: WatchSender;
-  readonly #pace: WatchPace;
+  readonly #pace: WatchBatcher;
   readonly #held: HeldRevisions;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
@@ -118,7 +118,7 @@ export class WatchQueue {
   constructor(options: WatchQueueOptions) {
     this.#options = options;
     this.#sender = new WatchSender(options);
-    this.#pace = new WatchPace(options.node.clock);
+    this.#pace = new WatchBatcher(options.node.clock);
     this.#held = new HeldRevisions(options.call.consumer?.memory);
     this.#tallies = options.node.tallies.watches;
   }

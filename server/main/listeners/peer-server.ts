@@ -17,7 +17,7 @@ import { memberPeerHandler } from "../pod/member-endpoints.ts";
 import { PeerPort } from "./peer-port.ts";
 import { withServerName } from "./peer-server-name.ts";
 import { peerClientTls, peerServerTls, type PeerTlsSettings } from "./peer-tls.ts";
-import type { SmallAnswer } from "../pod/small-http.ts";
+import type { SmallAnswer } from "../pod/http-handler.ts";
 
 export interface PeerServerOptions {
   readonly config: Pick<Config, "listenPeerUrls">;

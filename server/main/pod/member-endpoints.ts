@@ -5,11 +5,11 @@ import { versionJson } from "../../transport/peer-json.ts";
 import type { IdentityAnswer } from "./phase.ts";
 import {
   MAX_SMALL_BYTES,
-  smallHandler,
+  httpHandler,
   type SmallAnswer,
   type SmallRequest,
   type SmallResponse,
-} from "./small-http.ts";
+} from "./http-handler.ts";
 
 const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
@@ -29,7 +29,7 @@ export interface MemberEndpoints {
 
 /** Serves the operator's two endpoints always, and the peers, by etcd's protocol, while a member runs. */
 export function memberPeerHandler(answer: SmallAnswer, raft: () => PeerHandler | undefined): PeerHandler {
-  const small = smallHandler(answer, (path) => path === PERMIT_PATH);
+  const small = httpHandler(answer, (path) => path === PERMIT_PATH);
   return (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     const isOperators = path === IDENTITY_PATH || path === PERMIT_PATH;

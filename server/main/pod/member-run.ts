@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { hexId, NO_NODE } from "../../base/ids.ts";
-import { observeNode } from "../../api/telemetry/node-metrics.ts";
+import { registerNodeMetrics } from "../../api/telemetry/node-metrics.ts";
 import type { ServiceAuth } from "../../api/services.ts";
 import type { Config } from "../../config/config.ts";
 import { nodeClock } from "../../host/node-clock.ts";
@@ -262,7 +262,7 @@ export class MemberRun {
     if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
     await this.#publishedOrLonely(node);
     if (this.#isStopping || this.#standing.kind !== "starting") return;
-    observeNode(node, metrics, nodeIdentity(config));
+    registerNodeMetrics(node, metrics, nodeIdentity(config));
     const methods = nodeMethods(node, config, auth, tracer);
     const observers = callObservers(methods, metrics, { config, logger });
     clientHttp.serveGateway(node, methods, {

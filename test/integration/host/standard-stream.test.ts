@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { LogFile } from "../../../server/host/disk/log-file.ts";
+import { RotatingLogFile } from "../../../server/host/disk/rotating-log-file.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 const LOG_TWICE = `
@@ -22,7 +22,7 @@ test("a process goes on whose log goes to a full disk", () => {
 });
 
 test("a log file on a full disk drops its lines and throws nothing", () => {
-  const file = new LogFile("/dev/full");
+  const file = new RotatingLogFile("/dev/full");
   for (const line of ["first\n", "second\n"]) expect(() => file.write(line)).not.toThrow();
   file.close();
 });

@@ -1,4 +1,4 @@
-import { act, operation, wait } from "../../../operator/plan/cluster/decide.ts";
+import { act, operation, wait } from "../../../operator/plan/cluster/make-decision.ts";
 import type { Decision } from "../../../operator/plan/cluster/decision.ts";
 import { isHealthy, podAt } from "../../../operator/plan/cluster/member-pod.ts";
 import type { Observation } from "../../../operator/plan/cluster/observation.ts";

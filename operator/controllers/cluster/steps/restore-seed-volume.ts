@@ -23,7 +23,7 @@ import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { recordStatus } from "./record-status.ts";
 import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
-import { restoreJobOf } from "../observe/observe-filling.ts";
+import { restoreJobOf } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
 

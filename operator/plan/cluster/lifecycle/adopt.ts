@@ -1,5 +1,5 @@
 import { claimName, podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, complaint, podAt } from "../member-pod.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";

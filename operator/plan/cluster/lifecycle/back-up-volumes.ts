@@ -1,5 +1,5 @@
 import { claimName } from "../../../types/names.ts";
-import { RETRY_MS, act, wait } from "../decide.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";

@@ -1,7 +1,7 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { fillVolume } from "./fill-volume.ts";
+import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { complaint, podAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
@@ -24,7 +24,7 @@ export function bootstrap(observation: Observation): Decision | undefined {
   const size = Math.max(cluster.wanted, latched.seed ? 1 : 0);
   const replicas = statefulSet?.replicas ?? 0;
   if (size === 0 && replicas === 0) return undefined;
-  const filling = size === 0 ? undefined : fillVolume(observation);
+  const filling = size === 0 ? undefined : restoreSeedVolume(observation);
   if (filling) return filling;
   if (size === 0 || replicas < size) {
     return act(

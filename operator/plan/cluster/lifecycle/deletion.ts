@@ -1,4 +1,4 @@
-import { act, operation } from "../decide.ts";
+import { act, operation } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { finalBackup } from "./final-backup.ts";
 import type { Deletion, Observation } from "../observation.ts";

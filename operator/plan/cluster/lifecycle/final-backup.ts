@@ -1,5 +1,5 @@
 import { claimName } from "../../../types/names.ts";
-import { act, operation, RETRY_MS, wait } from "../decide.ts";
+import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { isBackingOff } from "../refusal-backoff.ts";
 import { podAt } from "../member-pod.ts";

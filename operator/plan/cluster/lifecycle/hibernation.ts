@@ -1,4 +1,4 @@
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { learner } from "../membership/learner.ts";
 import { claimAt } from "../member-pod.ts";

@@ -1,6 +1,6 @@
 import { podName } from "../../../types/names.ts";
 import { unreadVolumes } from "./back-up-volumes.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { complaint } from "../member-pod.ts";
 import type { Observation, Recovery } from "../observation.ts";

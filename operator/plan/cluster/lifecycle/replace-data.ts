@@ -1,7 +1,7 @@
 import { claimName, podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { fillVolume } from "./fill-volume.ts";
+import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { claimAt, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { hasQuorum, serves } from "../quorum.ts";
@@ -31,7 +31,7 @@ export function replaceData(
   if (replacement.begun.isGivenUp && isReturnable(observation)) return giveBack(observation);
   const isFounded = observation.pods.some(({ isFormer, process }) => isFormer !== true && process.kind === "Running");
   if (isFounded) return course(alone(observation));
-  return fillVolume(observation) ?? stopFormer(observation) ?? course(alone(observation));
+  return restoreSeedVolume(observation) ?? stopFormer(observation) ?? course(alone(observation));
 }
 
 /** A restore that cannot go back goes on: only another one can take its place, once nobody waits for it. */

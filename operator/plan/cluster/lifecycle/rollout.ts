@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { complaint, isHealthy, leaderOf, podAt } from "../member-pod.ts";
 import { moveLeader } from "../membership/move-leader.ts";

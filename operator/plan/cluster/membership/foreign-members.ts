@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, wait } from "../decide.ts";
+import { RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import type { Member } from "../observation.ts";
 import type { Quorate } from "../quorum.ts";

@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leave } from "./leave.ts";
 import { complaint, hasFreshVolume, podAt } from "../member-pod.ts";

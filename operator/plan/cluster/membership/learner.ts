@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { RETRY_MS, act, operation, since, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, since, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, complaint, dataOf, hasFreshVolume, isHealthy, podAt } from "../member-pod.ts";
 import type { Member, Pod } from "../observation.ts";

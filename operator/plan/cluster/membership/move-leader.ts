@@ -1,5 +1,5 @@
 import type { HexId } from "../../../types/hex-id.ts";
-import { RETRY_MS, act, wait } from "../decide.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leaderOf, memberName, podAt } from "../member-pod.ts";
 import type { Member } from "../observation.ts";

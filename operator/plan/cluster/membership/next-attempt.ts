@@ -1,4 +1,4 @@
-import { operation } from "../decide.ts";
+import { operation } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 

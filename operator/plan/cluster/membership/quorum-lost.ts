@@ -1,4 +1,4 @@
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
 import { complaint, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";

@@ -1,4 +1,4 @@
-import { RETRY_MS, act, wait } from "../decide.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, complaint, dataOf } from "../member-pod.ts";
 import type { Pod } from "../observation.ts";

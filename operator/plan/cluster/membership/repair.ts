@@ -1,4 +1,4 @@
-import { act, operation } from "../decide.ts";
+import { act, operation } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, dataOf, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Pod } from "../observation.ts";

@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { act, operation } from "../decide.ts";
+import { act, operation } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { possiblePods } from "../objects.ts";
 import type { Quorate } from "../quorum.ts";

@@ -5,7 +5,7 @@ import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../..
 import { clientUrl, hostUrl, memberSelector, podName, selectorText } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import { RUNBOOKS } from "../../../types/runbook.ts";
-import { clipped } from "../../backup/backup-message.ts";
+import { clipped } from "../../backup/status-message.ts";
 import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
 import type { Decision } from "../decision.ts";

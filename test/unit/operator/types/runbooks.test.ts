@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { backupReadiness } from "../../../../operator/plan/backup/backup-readiness.ts";
 import { STALLED, WRONG } from "../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
-import { wait } from "../../../../operator/plan/cluster/decide.ts";
+import { wait } from "../../../../operator/plan/cluster/make-decision.ts";
 import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
 import { RUNBOOKS } from "../../../../operator/types/runbook.ts";
 import { repositoryRoot } from "../../../../tools/repository-root.ts";

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import { AppliedIndex } from "../../../../server/replica/applied-index.ts";
-import { LogShortener } from "../../../../server/consensus/log-shortener.ts";
+import { LogCompactor } from "../../../../server/consensus/log-compactor.ts";
 import { LocalSnapshotter } from "../../../../server/replica/snapshots/local-snapshotter.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { EntryType } from "../../../../server/proto/raft-message.ts";
@@ -22,7 +22,7 @@ describe("the local snapshotter", () => {
   let log: MemoryStorage;
   let applied: AppliedIndex;
   let journal: string[];
-  let shortener: LogShortener;
+  let shortener: LogCompactor;
   let snapshotter: LocalSnapshotter;
 
   beforeEach(() => {
@@ -45,7 +45,7 @@ describe("the local snapshotter", () => {
     const replica = { machine: source.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    shortener = new LogShortener({ wal, log, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
+    shortener = new LogCompactor({ wal, log, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
       onFailure,

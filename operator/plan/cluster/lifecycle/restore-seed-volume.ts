@@ -1,7 +1,7 @@
 import { needsPerson } from "../../../types/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { backUpVolumes } from "./back-up-volumes.ts";
-import { RETRY_MS, act, operation, wait } from "../decide.ts";
+import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, podAt } from "../member-pod.ts";
 import type { Claim, Filling, Observation } from "../observation.ts";
@@ -14,7 +14,7 @@ const AGAIN_MS = { soon: 60_000, late: 300_000 } as const;
  * this before the cluster has any pod. Completion is recorded on the claim, so a claim that replaces it is restored
  * too, and the cluster never bootstraps on a volume that lacks the backup.
  */
-export function fillVolume(observation: Observation): Decision | undefined {
+export function restoreSeedVolume(observation: Observation): Decision | undefined {
   const { filling, pods, statefulSet } = observation;
   const claim = claimAt(observation, 0);
   if (!filling || hasBegun(observation)) return undefined;

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
-import { answerGates, type Gate } from "../../../server/api/answer-gates.ts";
+import { consistencyLevels, type ConsistencyLevel } from "../../../server/api/consistency-levels.ts";
 import { clientServices } from "../../../server/api/services.ts";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { Node } from "../../../server/node/node.ts";
@@ -11,16 +11,17 @@ import { bytes, TestMachine } from "../../support/test-machine.ts";
 
 /** Which gate a call came to first; there it ends. */
 class Stopped extends DomainError {
-  readonly gate: Gate;
+  readonly gate: ConsistencyLevel;
 
-  constructor(gate: Gate) {
+  constructor(gate: ConsistencyLevel) {
     super("no-leader");
     this.gate = gate;
   }
 }
 
 /** Rejects whatever it is asked for. */
-const stopAt = (gate: Gate): object => new Proxy({}, { get: () => () => Promise.reject(new Stopped(gate)) });
+const stopAt = (gate: ConsistencyLevel): object =>
+  new Proxy({}, { get: () => () => Promise.reject(new Stopped(gate)) });
 
 /** A member on which every gate is shut. */
 function shutNode(): Node {
@@ -83,7 +84,7 @@ const requests: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   "/etcdserverpb.Maintenance/Downgrade": { action: 2 },
 };
 
-async function gateOf(method: BoundMethod): Promise<Gate | undefined> {
+async function gateOf(method: BoundMethod): Promise<ConsistencyLevel | undefined> {
   if (method.kind !== "unary") return undefined;
   try {
     await method.handle(create(method.input, requests[method.path] ?? {}), call);
@@ -96,14 +97,14 @@ async function gateOf(method: BoundMethod): Promise<Gate | undefined> {
 
 describe("the table of gates", () => {
   test("names every RPC that is served, and no other", () => {
-    expect(Object.keys(answerGates).toSorted()).toEqual(methods.map(({ path }) => path).toSorted());
+    expect(Object.keys(consistencyLevels).toSorted()).toEqual(methods.map(({ path }) => path).toSorted());
   });
 
   const unary = methods.filter(({ kind, path }) => kind === "unary" && !/Lock|Election/.test(path));
   test.each(unary.map((method) => [method.path, method] as const))(
     "%s waits for what it says",
     async (path, method) => {
-      const gate = answerGates[path as keyof typeof answerGates];
+      const gate = consistencyLevels[path as keyof typeof consistencyLevels];
       const request = create(method.input, requests[path] ?? {});
       expect(await gateOf(method)).toBe(
         typeof gate === "function" ? gate(request as never, DEFAULT_COMPATIBILITY) : gate,

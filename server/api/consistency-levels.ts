@@ -10,12 +10,12 @@ import {
 } from "../proto/gen/rpc_pb.js";
 
 /** The consistency level of an RPC: what its response waits for, apart from the permission check. */
-export type Gate =
+export type ConsistencyLevel =
   /** Waits until the request's own log entry is applied, and returns the result. */
   | "log"
   /** Waits until a quorum has confirmed the leader and this member has applied what was committed by then. */
   | "linearizable"
-  /** Asks the leader, which must be sure of its leadership and have applied its commits (`replica/lease-keeper`). */
+  /** Asks the leader, which must be sure of its leadership and have applied its commits (`replica/lease-expiry`). */
   | "leader"
   /** Does not wait. The response reflects this member's applied state, or an action local to this member. */
   | "own-state"
@@ -27,13 +27,14 @@ export type Gate =
  * replicated state uses this table. Otherwise a lagging member could contradict what another member just told the
  * client.
  */
-export const answerGates = {
-  "/etcdserverpb.KV/Range": ({ serializable }: RangeRequest): Gate => (serializable ? "own-state" : "linearizable"),
-  "/etcdserverpb.KV/RangeStream": ({ serializable }: RangeRequest): Gate =>
+export const consistencyLevels = {
+  "/etcdserverpb.KV/Range": ({ serializable }: RangeRequest): ConsistencyLevel =>
+    serializable ? "own-state" : "linearizable",
+  "/etcdserverpb.KV/RangeStream": ({ serializable }: RangeRequest): ConsistencyLevel =>
     serializable ? "own-state" : "linearizable",
   "/etcdserverpb.KV/Put": "log",
   "/etcdserverpb.KV/DeleteRange": "log",
-  "/etcdserverpb.KV/Txn": (request: TxnRequest): Gate => {
+  "/etcdserverpb.KV/Txn": (request: TxnRequest): ConsistencyLevel => {
     if (!isReadOnly(request)) return "log";
     return isSerializable(request) ? "own-state" : "linearizable";
   },
@@ -47,11 +48,11 @@ export const answerGates = {
   "/etcdserverpb.Cluster/MemberAdd": "log",
   "/etcdserverpb.Cluster/MemberRemove": "log",
   "/etcdserverpb.Cluster/MemberUpdate": "log",
-  "/etcdserverpb.Cluster/MemberList": ({ linearizable }: MemberListRequest): Gate =>
+  "/etcdserverpb.Cluster/MemberList": ({ linearizable }: MemberListRequest): ConsistencyLevel =>
     linearizable ? "linearizable" : "own-state",
   "/etcdserverpb.Cluster/MemberPromote": "log",
   // etcd sends GET through the log too.
-  "/etcdserverpb.Maintenance/Alarm": ({ action }: AlarmRequest): Gate =>
+  "/etcdserverpb.Maintenance/Alarm": ({ action }: AlarmRequest): ConsistencyLevel =>
     action === AlarmAction.GET ? "linearizable" : "log",
   "/etcdserverpb.Maintenance/Status": "own-state",
   "/etcdserverpb.Maintenance/Defragment": "own-state",
@@ -62,7 +63,7 @@ export const answerGates = {
   "/etcdserverpb.Maintenance/Downgrade": "linearizable",
   "/etcdserverpb.Auth/AuthEnable": "log",
   "/etcdserverpb.Auth/AuthDisable": "log",
-  "/etcdserverpb.Auth/AuthStatus": (_: unknown, { authStatusNeedsRoot }: Compatibility): Gate =>
+  "/etcdserverpb.Auth/AuthStatus": (_: unknown, { authStatusNeedsRoot }: Compatibility): ConsistencyLevel =>
     authStatusNeedsRoot ? "log" : "linearizable",
   // The password is verified against local state. The resulting login then goes through the log.
   "/etcdserverpb.Auth/Authenticate": "linearizable",
@@ -89,11 +90,13 @@ export const answerGates = {
   "/kvorum.v1.Membership/Replace": "log",
   "/grpc.health.v1.Health/Check": "own-state",
   "/grpc.health.v1.Health/Watch": "own-state",
-} as const satisfies Readonly<Record<string, Gate | ((request: never, compatibility: Compatibility) => Gate)>>;
+} as const satisfies Readonly<
+  Record<string, ConsistencyLevel | ((request: never, compatibility: Compatibility) => ConsistencyLevel)>
+>;
 
 /** Waits until local state may be read at the given level. Returns undefined, not a promise, if there is no wait. */
-export function passGate(node: Pick<Node, "linearizable">, gate: Gate): Promise<void> | undefined {
-  return gate === "linearizable" ? node.linearizable() : undefined;
+export function awaitConsistency(node: Pick<Node, "linearizable">, level: ConsistencyLevel): Promise<void> | undefined {
+  return level === "linearizable" ? node.linearizable() : undefined;
 }
 
 function isSerializable({ success, failure }: TxnRequest): boolean {

@@ -21,7 +21,7 @@ const LEAST_RESPONSES = 32;
  * briefly, so that each gets several revisions in one response. A response costs a client several times as much as an
  * event in it.
  */
-export class WatchPace {
+export class WatchBatcher {
   readonly #clock: Clock;
   #roundMs = 0;
   /** When the responses so far are paid for. */

@@ -32,7 +32,7 @@ const EXPIRED_STEP_MS = 500;
 /** Asking again would not change it, or would make it worse. */
 const FINAL_FAULTS: ReadonlySet<Fault> = new Set(["lease-not-found", "too-many-requests"]);
 
-export interface LeaseKeeperOptions {
+export interface LeaseExpiryOptions {
   readonly replica: Replica;
   readonly leadership: Leadership;
   readonly applied: AppliedIndex;
@@ -53,14 +53,14 @@ export interface LeaseKeeperOptions {
 }
 
 /** Expires leases on the leader. Other members forward keep-alives and TTL requests to the leader. */
-export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+export class LeaseExpiry {
+  readonly #options: LeaseExpiryOptions;
   readonly #timers: Timer[] = [];
   /** When the leases got their time anew. */
   #promotedMs = 0;
   readonly #tallies: NodeTallies;
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(options: LeaseExpiryOptions) {
     this.#options = options;
     this.#tallies = options.tallies ?? new NodeTallies();
     options.leadership.onChange(() => {

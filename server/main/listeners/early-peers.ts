@@ -12,7 +12,7 @@ const LISTEN_MS = 1200;
  * Finds the running members that are trying to reach this one before it has started. Waits long enough for each of them
  * to dial the peer port, and resolves with their peer URLs.
  */
-export async function earlyCallers(
+export async function earlyPeers(
   config: Pick<Config, "initialAdvertisePeerUrls">,
   peerServer: Pick<PeerServer, "callers">,
 ): Promise<readonly string[]> {

@@ -5,7 +5,7 @@ import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Leadership } from "../../../server/replica/leadership.ts";
 import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
-import { LeaseKeeper, type LeaseKeeperOptions } from "../../../server/replica/lease-keeper.ts";
+import { LeaseExpiry, type LeaseExpiryOptions } from "../../../server/replica/lease-expiry.ts";
 import { MEMBER_ITSELF, type Asker } from "../../../server/replica/proposals.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import { PeerCallError } from "../../../server/ports/peer-call-error.ts";
@@ -25,10 +25,10 @@ interface Setup {
   readonly proposed: Command[];
   /** On whose behalf. */
   readonly callers: (Caller | undefined)[];
-  readonly keeper: LeaseKeeper;
+  readonly keeper: LeaseExpiry;
 }
 
-function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseKeeperOptions> = {}): Setup {
+function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseExpiryOptions> = {}): Setup {
   const clock = new ManualClock();
   const machine = new TestMachine();
   const { leadership = new Leadership() } = more;
@@ -41,7 +41,7 @@ function setUp(calls: Partial<PeerCalls> = {}, more: Partial<LeaseKeeperOptions>
       membership: { member: (id: bigint) => (id === OTHER ? member : undefined) },
     }),
   };
-  const keeper = new LeaseKeeper({
+  const keeper = new LeaseExpiry({
     replica: replica as never,
     leadership,
     clock,

@@ -3,15 +3,15 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { putAside } from "../../../../server/host/disk/log-backups.ts";
-import { LogFile } from "../../../../server/host/disk/log-file.ts";
+import { RotatingLogFile } from "../../../../server/host/disk/rotating-log-file.ts";
 import { tempFolder } from "../../../support/temp-folder.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 
 const KEEP_ALL = { maxAgeDays: 0, maxBackups: 0, isLocalTime: false, isCompressed: false };
 const NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;
 
-function open(path: string, rotation?: ConstructorParameters<typeof LogFile>[1]): LogFile {
-  const file = new LogFile(path, rotation);
+function open(path: string, rotation?: ConstructorParameters<typeof RotatingLogFile>[1]): RotatingLogFile {
+  const file = new RotatingLogFile(path, rotation);
   onTestFinished(() => {
     file.close();
   });
@@ -26,7 +26,7 @@ test("lines are appended to what was there", () => {
 });
 
 test("a file in no folder cannot be written", () => {
-  expect(() => new LogFile(join(tempFolder(), "no/etcd.log"))).toThrow("ENOENT");
+  expect(() => new RotatingLogFile(join(tempFolder(), "no/etcd.log"))).toThrow("ENOENT");
 });
 
 test("a log whose folder is gone goes on once it is there again, and is written to no other file meanwhile", () => {

@@ -10,7 +10,7 @@ import { ForeignObjectError } from "../foreign-object-error.ts";
 import { UnfitSecretError } from "./unfit-secret-error.ts";
 
 /** Requests the cluster's CA certificate from cert-manager, and throws until it is in its Secret. Safe to repeat. */
-export async function requestAuthority(
+export async function requestCa(
   world: ControllerWorld,
   cluster: EtcdCluster,
   request: AuthorityRequest,

@@ -2,7 +2,7 @@
  * Counts how many intervals cover each position of an array. Updates and queries take O(log n): it is a Fenwick tree of
  * differences.
  */
-export class CoverCount {
+export class IntervalCounter {
   readonly #tree: Int32Array;
 
   constructor(places: number) {

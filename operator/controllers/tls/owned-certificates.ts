@@ -12,7 +12,7 @@ import type { ControllerWorld } from "../controller-world.ts";
 import { endsSoon } from "../../certificates/given-authority.ts";
 import { hasProvidedCa, isProvidedCa } from "./provided-ca.ts";
 import { inheritedData, memberData } from "./leaf-data.ts";
-import { observeAuthority } from "./observe-authority.ts";
+import { observeCa } from "./observe-ca.ts";
 import { writeCertificate } from "./write-certificate.ts";
 
 /** Compares one of a cluster's certificate Secrets with its desired state. */
@@ -25,7 +25,7 @@ export function certificateState(
   if (!secret) return "Missing";
   if (wanted.broughtIn !== undefined)
     return isProvidedCertificateCurrent(world, cluster, wanted, secret.data) ? "AsWanted" : "Different";
-  if (wanted.purpose === "Authority" && observeAuthority(world, cluster).endsAnnouncement) return "Different";
+  if (wanted.purpose === "Authority" && observeCa(world, cluster).endsAnnouncement) return "Different";
   if (hasProvidedCa(cluster, wanted)) {
     const isTaken = isProvidedCa(world, cluster, secret.data);
     return isTaken && !endsSoon(secret.data, world.clock.unixMs()) ? "AsWanted" : "Different";

@@ -28,7 +28,7 @@ export type SmallAnswer = (request: SmallRequest) => Promise<SmallResponse>;
  * Adapts a function from request to response into an HTTP handler, for endpoints with small bodies. It reads the body
  * only on the paths that `wantsBody` selects.
  */
-export function smallHandler(answer: SmallAnswer, wantsBody: (path: string) => boolean): PeerHandler {
+export function httpHandler(answer: SmallAnswer, wantsBody: (path: string) => boolean): PeerHandler {
   return async (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     const read = wantsBody(path) ? await readSmall(request) : { body: "" };

@@ -12,7 +12,7 @@ export interface LogFileRotation extends BackupRules {
  * `rotation`, the file is rotated by size, as etcd does with lumberjack. The existing rotation libraries write from a
  * worker or a stream, and would lose the last lines of a process that exits abruptly.
  */
-export class LogFile {
+export class RotatingLogFile {
   readonly #path: string;
   readonly #rotation: LogFileRotation | undefined;
   /** Undefined: it was closed, and could not be opened again. Its number may be another file's by now. */

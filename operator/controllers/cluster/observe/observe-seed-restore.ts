@@ -18,7 +18,7 @@ type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
  * Observes the restore of a backup into the first member's volume. Undefined if the cluster does not bootstrap from a
  * backup, or already has its cluster id.
  */
-export async function observeFilling(world: Looking, cluster: EtcdCluster): Promise<Filling | undefined> {
+export async function observeSeedRestore(world: Looking, cluster: EtcdCluster): Promise<Filling | undefined> {
   const snapshot = seedSnapshot(cluster);
   if (!snapshot) return undefined;
   const { name } = snapshot.storeRef;

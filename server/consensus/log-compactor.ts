@@ -8,7 +8,7 @@ import type { Wal } from "../wal/wal.ts";
 /** The log is kept whole for this long after a snapshot went out, so that its receiver finds the entries that follow (etcd's releaseDelayAfterSnapshot). */
 const KEEP_AFTER_SENDING_MS = 30_000;
 
-export interface LogShortenerOptions {
+export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
   readonly clock: Clock;
@@ -22,14 +22,14 @@ export interface LogShortenerOptions {
 
 /**
  * Takes from the log what the store holds. A local snapshot is metadata only: a marker in the WAL says up to where the store
- * has come, and segments before it may go (design decision 2).
+ * has come, and segments before it may go.
  */
-export class LogShortener {
-  readonly #options: LogShortenerOptions;
+export class LogCompactor {
+  readonly #options: LogCompactorOptions;
   #sending = 0;
   #keepUntilMs = 0;
 
-  constructor(options: LogShortenerOptions) {
+  constructor(options: LogCompactorOptions) {
     this.#options = options;
   }
 

@@ -9,7 +9,7 @@ import { leafData } from "./leaf-data.ts";
 /**
  * Observes the stage of the cluster's CA rotation, and whether it is time to record that all Secrets trust the new CA.
  */
-export function observeAuthority(
+export function observeCa(
   world: Pick<ControllerWorld, "informers" | "clock">,
   cluster: EtcdCluster,
 ): { readonly change: CaRotation | undefined; readonly endsAnnouncement: boolean } {
