@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs
 import { join } from "node:path";
 import { imageFolder } from "./places.ts";
 
-const BUILD_LIMIT_MS = 400_000;
+const BUILD_LIMIT_MS = 20 * 60_000;
 /** Layers that are kept to make the next build quick; each build of changed sources adds about ten, 25 MB each. */
 const LAYER_LIMIT = 200;
 /** How much of its output is shown when it fails. */
@@ -51,5 +51,6 @@ async function run(program: string, args: readonly string[]): Promise<string> {
     child.once("close", resolve);
   });
   if (code === 0) return printed;
-  throw new Error(`buildah failed:\n${all.trimEnd().split("\n").slice(-SHOWN_LINES).join("\n")}`);
+  const outcome = child.killed ? `did not finish in ${String(BUILD_LIMIT_MS / 60_000)} minutes` : "failed";
+  throw new Error(`buildah ${outcome}:\n${all.trimEnd().split("\n").slice(-SHOWN_LINES).join("\n")}`);
 }
