@@ -18,15 +18,15 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .description("take a snapshot from a healthy follower, upload and verify it, and write its manifest");
   addStoreFlags(command)
     .option("--endpoint <urls>", "comma-separated client URLs of the members", "")
-    .option("--data-dir <folder>", "read the volume of a stopped member instead of using --endpoint")
+    .option("--data-dir <dir>", "read the volume of a stopped member instead of using --endpoint")
     .requiredOption("--backup <name>", "name of the EtcdBackup")
     .option("--backup-uid <uid>", "UID of the EtcdBackup, to distinguish it from an earlier one with the same name")
     .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
     .option("--cluster-id <hex>", "expected cluster ID of the members")
     .option("--alone", "take the snapshot even if the member has no quorum")
     .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
-    .option("--tls-folder <folder>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
-    .option("--work-folder <folder>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
+    .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
+    .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
     .action(async (flags: Given) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");

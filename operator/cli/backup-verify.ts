@@ -10,8 +10,8 @@ export function addBackupVerifyCommand(program: Command, terminal: Terminal): vo
     .description("read a stored snapshot and verify it against its manifest");
   addStoreFlags(command)
     .option("--sha256 <hex>", "expected SHA-256 checksum of the snapshot")
-    .option("--work-folder <folder>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
-    .option("--keep-folder <folder>", "directory in which to keep the decrypted snapshot, under its key, for a restore")
+    .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
+    .option("--keep-folder <dir>", "directory in which to keep the decrypted snapshot, under its key, for a restore")
     .action(async (flags: BackupVerifyFlags) => {
       const { backupVerify } = await import("../backup/backup-verify-command.ts");
       await runWork(backupVerify, flags, terminal);

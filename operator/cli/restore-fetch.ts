@@ -12,7 +12,7 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
     .command("restore-fetch")
     .description("restore a stored snapshot to the volume of a new cluster's first member");
   addStoreFlags(command)
-    .requiredOption("--data-dir <folder>", "mount path of the member's volume")
+    .requiredOption("--data-dir <dir>", "mount path of the member's volume")
     .requiredOption("--cluster-uid <uid>", "UID of the target EtcdCluster")
     .requiredOption("--seed-pod <name>", "pod that owns the volume; the command does nothing in any other pod")
     .requiredOption("--peer-host-suffix <suffix>", "suffix that follows the pod name in a member's host name")

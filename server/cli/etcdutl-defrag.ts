@@ -11,7 +11,7 @@ import { toolLog } from "./tool-log.ts";
 export function addDefragCommand(program: Command): void {
   subcommand(program, "defrag")
     .description("free the disk space of deleted data in a stopped member's data directory")
-    .option("--data-dir <folder>", "the data directory of a stopped member (required)")
+    .option("--data-dir <dir>", "the data directory of a stopped member (required)")
     .addHelpText(
       "after",
       `

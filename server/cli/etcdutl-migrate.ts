@@ -18,7 +18,7 @@ interface MigrateFlags {
 export function addMigrateCommand(program: Command): void {
   subcommand(program, "migrate")
     .description("change the storage version of a stopped member's data")
-    .option("--data-dir <folder>", "the data directory of a stopped member (required)")
+    .option("--data-dir <dir>", "the data directory of a stopped member (required)")
     .option("--target-version <X.Y>", "the target storage version, 3.5 or later (required)")
     .option("--force", "set the version even if no migration to it is supported (not recommended)")
     .addHelpText(

@@ -39,8 +39,8 @@ export function addRestoreCommand(snapshot: Command): void {
       "[file]",
       "a file from 'etcdctl snapshot save' (etcd or Kvorum), or the data directory of a stopped Kvorum member",
     )
-    .option("--data-dir <folder>", "the data directory to create; <name>.etcd if empty", "")
-    .option("--wal-dir <folder>", "a separate directory for the write-ahead log", "")
+    .option("--data-dir <dir>", "the data directory to create; <name>.etcd if empty", "")
+    .option("--wal-dir <dir>", "a separate directory for the write-ahead log", "")
     .option("--name <name>", "this member's name in --initial-cluster", "default")
     .option(
       "--initial-cluster <name=url,…>",

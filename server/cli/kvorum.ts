@@ -48,7 +48,7 @@ function addDumpLogCommand(program: Command): void {
     .description("print the committed entries of a member's log")
     .argument("[data-dir]", "the member's data directory")
     .option("--format <format>", "output format: requests (binary) or text", "requests")
-    .option("--wal-dir <folder>", "the directory of the write-ahead log, if the member runs with --wal-dir", "")
+    .option("--wal-dir <dir>", "the directory of the write-ahead log, if the member runs with --wal-dir", "")
     .addHelpText(
       "after",
       `

@@ -71,7 +71,7 @@ export function addMemberCommand(program: Command, onStep: (step: MemberStep) =>
       "--peer-host-suffix <suffix>",
       "DNS suffix of the members, such as x-peers.NAMESPACE.svc; a member's host is POD.SUFFIX",
     )
-    .requiredOption("--data-dir <folder>", "mount path of the data volume")
+    .requiredOption("--data-dir <dir>", "mount path of the data volume")
     .option("--pod-name <name>", "name of the pod (default: $POD_NAME)")
     .option("--pod-uid <uid>", "UID of the pod (default: $POD_UID)")
     .option("--client-port <port>", "port for clients and probes", "2379")
@@ -81,7 +81,7 @@ export function addMemberCommand(program: Command, onStep: (step: MemberStep) =>
     .option("--listen-host <address>", "address to listen on (default: all addresses)")
     .option("--tls <mode>", `TLS mode for clients, peers and the operator: ${TLS_MODES.join(", ")}`, "off")
     .option(
-      "--tls-folder <folder>",
+      "--tls-folder <dir>",
       "directory with ca.crt, tls.crt and tls.key, which are reloaded when they change",
       "/etc/kvorum/tls",
     )

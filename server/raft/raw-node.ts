@@ -214,7 +214,7 @@ export class RawNode {
 
   /** The last Ready is done. Not with asynchronous writes, where responses say so. */
   advance(): void {
-    assert(!this.#isAsync, "asynchronous writes are answered by messages");
+    assert(!this.#isAsync, "asynchronous writes are acknowledged by messages");
     const steps = this.#onAdvance;
     this.#onAdvance = [];
     for (const message of steps) step(this.#raft, message);

@@ -9,7 +9,7 @@ const KIND = { shown: "kind", path: "kind" };
 const ANSWER_LIMIT_MS = 20_000;
 const NEEDS = [
   ["kind", ["version"], "kind is not installed"],
-  ["docker", ["info"], "no Docker engine answers"],
+  ["docker", ["info"], "the Docker engine does not respond"],
   ["docker", ["buildx", "version"], "Docker lacks buildx, which builds the image"],
 ] as const;
 

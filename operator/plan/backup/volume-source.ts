@@ -18,7 +18,11 @@ export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, 
   const { clusterID, restoring } = cluster?.status ?? {};
   const clusterId = clusterID ?? restoring?.formerClusterID;
   if (!cluster || clusterId === undefined || claim === undefined)
-    return { kind: "Unavailable", reason: "VolumeUnreachable", message: `member ${member} has no PVC` };
+    return {
+      kind: "Unavailable",
+      reason: "VolumeUnreachable",
+      message: `cannot read the volume of ${member}: its PVC or EtcdCluster does not exist, or the cluster is not bootstrapped`,
+    };
   if (hasPod) {
     const message = `${member} has a pod, so its volume cannot be read: hibernate the cluster first`;
     return { kind: "Unavailable", reason: "VolumeInUse", message };

@@ -60,7 +60,7 @@ function founding(
       if (nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
         return fail(cluster, { ...trouble, message: `still failing after an hour: ${trouble.message}` });
       return {
-        ...fetching(`the Job ${job} is retrying to fetch the snapshot: ${trouble.message}`, known),
+        ...fetching(`the Job ${job} is retrying the snapshot download: ${trouble.message}`, known),
         reason: trouble.reason,
       };
     }

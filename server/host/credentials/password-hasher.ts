@@ -66,7 +66,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
     // No two are the same: each has a salt of its own.
     const job = { kind: "hash", password, cost: this.#cost } as const;
     const { hash } = await this.#run(job, `hash ${String(this.#hashes++)}`, () => true);
-    assert(hash !== undefined, "the worker answers a password with its hash");
+    assert(hash !== undefined, "the worker returns the password's hash");
     return hash;
   }
 

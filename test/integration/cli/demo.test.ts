@@ -35,7 +35,7 @@ test("a cluster in kind has a kubeconfig of its own, gets the image, serves the 
 });
 
 test("Docker's client without an engine is not enough", () => {
-  expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("no Docker engine answers");
+  expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("the Docker engine does not respond");
 });
 
 test("in a Kubernetes of one's own the demo's end takes neither operator nor definitions from other clusters", () => {

@@ -82,7 +82,7 @@ function describe(observation: Observation): string {
   const size = voters(observation).length;
   const count =
     size === 0
-      ? "no member can reach a quorum"
+      ? "the operator cannot reach a member that has a quorum"
       : `${String(healthyVoters(observation).length)} of ${String(size)} voters are healthy, ${String(majority(size))} are needed`;
   const silent =
     size === 0

@@ -164,7 +164,7 @@ function quorumText(observation: Observation): string {
   const silent = observation.pods
     .filter(({ process }) => process.kind !== "Running")
     .map(({ ordinal }) => complaint(observation, ordinal));
-  return ["no member can reach a quorum", ...silent].join("; ");
+  return ["the operator cannot reach a member that has a quorum", ...silent].join("; ");
 }
 
 const ASLEEP = "spec.replicas is 0: no pods are running, and the data is kept";

@@ -359,7 +359,7 @@ describe("a restore whose cluster is made", () => {
     await drive();
     expect(status()).toMatchObject({ phase: "Fetching" });
     expect(condition("Complete")).toBe("False StoreUnreachable");
-    expect(message()).toContain("the Job y-restore is retrying to fetch the snapshot: s3://backups does not respond");
+    expect(message()).toContain("the Job y-restore is retrying the snapshot download: s3://backups does not respond");
     it.harness.clock.advance(3_600_000);
     await drive();
     expect(condition("Failed")).toBe("True StoreUnreachable");
