@@ -9,12 +9,12 @@ import { backup, bucket, cluster, restore, schedule, user } from "./crd-validati
 
 /** The objects that a block is merged into if its first line names a kind, as in `# EtcdCluster`. */
 const MINIMAL = {
-  EtcdCluster: cluster({}),
-  EtcdBackup: backup(),
-  EtcdBackupSchedule: schedule(),
-  EtcdBackupStore: bucket(),
-  EtcdRestore: restore(),
-  EtcdUser: user(),
+  EtcdCluster: cluster({}, "manual"),
+  EtcdBackup: backup({}, "manual"),
+  EtcdBackupSchedule: schedule({}, "manual"),
+  EtcdBackupStore: bucket({}, "manual"),
+  EtcdRestore: restore({}, "manual"),
+  EtcdUser: user({}, "manual"),
 };
 
 /** Checks each YAML block of the docs: the API server must accept its objects, and the chart its values. */
