@@ -10,7 +10,7 @@ import { Neighbour } from "./cost/neighbour.ts";
 
 const HELP = `node test/integration/cost.ts [options]
 
-Well-formed requests that are dear: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
+Well-formed requests that are expensive: nested transactions of thousands of operations, ranges and deletions of all keys, compares of
 every value; and small ones that come over many connections at once. They go to three members one after the other, while a
 neighbour puts and gets a key of its own. The leader stays, and the neighbour's longest wait is at most that beside real etcd in
 the same run, and 250 ms.

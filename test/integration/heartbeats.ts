@@ -15,12 +15,12 @@ import { unreadFloods } from "./heartbeats/unread-floods.ts";
 
 const HELP = `npm run suite -- heartbeats [options]
 
-The leader of three members with a million keys gets dear requests, floods that nobody reads, a snapshot of all its data and a major
+The leader of three members with a million keys gets expensive requests, floods that nobody reads, a snapshot of all its data and a major
 collection of garbage, one after the other, while 200 writes a second go on. A learner listens to its heartbeats, which are sent every
 10 ms so that no pause falls between two. None may be later than 100 ms beyond what the listener itself is late, and leader and term stay.
 
   --keys N        keys of 1 KiB (default 1000000, about 1 GiB)
-  --only TEXT     works whose name has the text
+  --only TEXT     workloads whose name has the text
   --late-ms N     another limit than 100 ms
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs

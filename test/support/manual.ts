@@ -18,15 +18,18 @@ export function repositoryFiles(...patterns) {
 /** Every Markdown file, with its links, the anchors that GitHub gives its headings, and its code. */
 export function manualPages() {
   return repositoryFiles("*.md").map((path) => {
-    const page = { path, links: [], anchors: [], blocks: [], spans: [] };
+    const links: string[] = [];
+    const anchors: string[] = [];
+    const spans: string[] = [];
+    const blocks: { language: string | undefined; text: string }[] = [];
     const slugger = new GithubSlugger();
     void marked.walkTokens(marked.lexer(readFileSync(join(repositoryRoot, path), "utf8")), (token) => {
-      if (token.type === "link" || token.type === "image") page.links.push(token.href);
-      if (token.type === "heading") page.anchors.push(slugger.slug(plainText(token)));
-      if (token.type === "code") page.blocks.push({ language: token.lang, text: token.text });
-      if (token.type === "codespan") page.spans.push(token.text);
+      if (token.type === "link" || token.type === "image") links.push(token.href);
+      if (token.type === "heading") anchors.push(slugger.slug(plainText(token)));
+      if (token.type === "code") blocks.push({ language: token.lang, text: token.text });
+      if (token.type === "codespan") spans.push(token.text);
     });
-    return page;
+    return { path, links, anchors, blocks, spans };
   });
 }
 
