@@ -13,6 +13,7 @@ import { Pins } from "../replica/store/pins.ts";
 import type { Recovered } from "../volume/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
+import { RecordFetcher } from "../replica/store/record-fetcher.ts";
 import { StoreFlusher } from "../replica/store/store-flusher.ts";
 import { StoreReader } from "../replica/store/store-reader.ts";
 import { SLICED_WORK } from "../scheduling/limits.ts";
@@ -55,12 +56,13 @@ export function makeStateParts(
   const { tallies = new NodeTallies() } = world;
   const flusher = new StoreFlusher(replica, clock, onFailure, tallies);
   const reads = { replica, flusher, pins, views, workQueue, tallies };
+  const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   return {
     applied,
     workQueue,
     flusher,
-    reader: new StoreReader(replica, pins, workQueue, new ResponseBudget(config, clock, logger)),
+    reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock)),
     watchers: new Watchers({ replica, flusher, pins, workQueue, clock, onFailure }),
     hashing,
     tallies,

@@ -1,11 +1,11 @@
-import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { made, type Deferred } from "../../mvcc/deferred.ts";
 import { SMALL_RESPONSE_BYTES } from "../../memory/limits.ts";
 import type { Fetching, Needs } from "../../mvcc/fetching.ts";
-import { rowKey, type RevisionKey } from "../../backend/revision.ts";
+import type { RevisionKey } from "../../backend/revision.ts";
 import type { ResponseBudget } from "../../memory/response-budget.ts";
 import type { Pins } from "./pins.ts";
+import type { RecordFetcher } from "./record-fetcher.ts";
 import type { Asker } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../volume/replica.ts";
@@ -37,12 +37,14 @@ export class StoreReader {
   readonly #pins: Pins;
   readonly #workQueue: WorkQueue;
   readonly #budget: ResponseBudget;
+  readonly #fetcher: RecordFetcher;
 
-  constructor(replica: Replica, pins: Pins, workQueue: WorkQueue, budget: ResponseBudget) {
+  constructor(replica: Replica, pins: Pins, workQueue: WorkQueue, budget: ResponseBudget, fetcher: RecordFetcher) {
     this.#replica = replica;
     this.#pins = pins;
     this.#workQueue = workQueue;
     this.#budget = budget;
+    this.#fetcher = fetcher;
   }
 
   /**
@@ -86,9 +88,8 @@ export class StoreReader {
   }
 
   /** Fetches stored records. They must exist, because the caller found their revisions in the index. */
-  async fetch(revisions: readonly RevisionKey[], store = this.#replica.store): Promise<readonly Uint8Array[]> {
-    const rows = await store.getMany(revisions.map(rowKey));
-    return rows.map((row) => must(row, "a record that the index names is in the store"));
+  fetch(revisions: readonly RevisionKey[], store = this.#replica.store): Promise<readonly Uint8Array[]> {
+    return this.#fetcher.fetch(revisions, store);
   }
 
   /**

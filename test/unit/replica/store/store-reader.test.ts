@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import { ResponseBudget } from "../../../../server/memory/response-budget.ts";
+import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.ts";
 import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
@@ -16,6 +17,7 @@ function setUp() {
     { pin: () => unpin } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
     ROOM,
+    new RecordFetcher(new ManualClock()),
   );
   return { reader, unpin };
 }
@@ -59,6 +61,7 @@ test("a read for a client that is behind begins when there is room, whatever was
     { pin: () => vi.fn() } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
     room,
+    new RecordFetcher(new ManualClock()),
   );
   const holder = consumerThat(false);
   void room.reserve(holder, 1e6);
@@ -81,6 +84,7 @@ test("a read goes on in the store that it began with, also if a snapshot replace
     { pin: () => () => undefined } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
     ROOM,
+    new RecordFetcher(new ManualClock()),
   );
   const revision = { main: 2, sub: 0, isTombstone: false };
   function* named(): Fetching<readonly string[]> {

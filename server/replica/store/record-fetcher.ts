@@ -1,0 +1,57 @@
+import { must } from "../../base/assert.ts";
+import { rowKey, type RevisionKey } from "../../backend/revision.ts";
+import type { Store } from "../../backend/store.ts";
+import type { LoopClock } from "../../ports/clock.ts";
+
+/** A lookup takes no further reads once it has this many records or bytes. Its reads all resume in one iteration. */
+const MAX_LOOKUP_RECORDS = 64;
+const MAX_LOOKUP_BYTES = 256 * 1024;
+
+/** A revision from the key index also knows the size of its row. */
+type Wanted = RevisionKey & { readonly rowBytes?: number };
+
+interface Lookup {
+  readonly store: Store;
+  readonly keys: Uint8Array[];
+  bytes: number;
+  readonly rows: PromiseWithResolvers<readonly (Uint8Array | undefined)[]>;
+}
+
+/**
+ * Fetches records from the store. The reads of one event-loop iteration share a lookup, because a trip to the thread
+ * pool costs several times as much as finding one record.
+ */
+export class RecordFetcher {
+  readonly #clock: LoopClock;
+  /** The lookup that further reads can still join. */
+  #open: Lookup | undefined;
+
+  constructor(clock: LoopClock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves with the records in the order of `revisions`. They must exist, because the key index names them. */
+  async fetch(revisions: readonly Wanted[], store: Store): Promise<readonly Uint8Array[]> {
+    if (this.#open?.store !== store) this.#send();
+    const lookup = (this.#open ??= this.#begin(store));
+    const from = lookup.keys.length;
+    for (const revision of revisions) {
+      lookup.keys.push(rowKey(revision));
+      lookup.bytes += revision.rowBytes ?? 0;
+    }
+    if (lookup.keys.length >= MAX_LOOKUP_RECORDS || lookup.bytes >= MAX_LOOKUP_BYTES) this.#send();
+    const rows = await lookup.rows.promise;
+    return revisions.map((_, at) => must(rows[from + at], "a record that the index names is in the store"));
+  }
+
+  #begin(store: Store): Lookup {
+    this.#clock.nextTurn(() => this.#send());
+    return { store, keys: [], bytes: 0, rows: Promise.withResolvers() };
+  }
+
+  #send(): void {
+    const lookup = this.#open;
+    this.#open = undefined;
+    lookup?.rows.resolve(lookup.store.getMany(lookup.keys));
+  }
+}
