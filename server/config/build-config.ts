@@ -104,6 +104,9 @@ function membership(settings: Settings, peerUrls: readonly ServerUrl[], members:
 function limits(settings: Settings) {
   return {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
+    valueCacheBytes: settings.get("value-cache-bytes"),
+    backendBatchIntervalMs: settings.get("backend-batch-interval"),
+    backendBatchLimit: settings.get("backend-batch-limit"),
     maxTxnOps: settings.get("max-txn-ops"),
     maxRequestBytes: settings.get("max-request-bytes"),
     maxConcurrentStreams: settings.get("max-concurrent-streams"),

@@ -75,6 +75,10 @@ export interface Config {
 
   /** As given: 0 stands for the default of 2 GiB, a negative number for no limit. */
   readonly quotaBackendBytes: number;
+  /** For these three, 0 selects the default. */
+  readonly valueCacheBytes: number;
+  readonly backendBatchIntervalMs: number;
+  readonly backendBatchLimit: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;

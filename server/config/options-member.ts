@@ -128,15 +128,26 @@ export const MEMBER_OPTIONS = [
     name: "backend-batch-interval",
     kind: "duration",
     default: "0s",
-    status: "ignored",
-    help: "Maximum time before bbolt commits a batch. Kvorum writes its store continuously.",
+    status: "works",
+    help: "Maximum time before applied writes are flushed to the store. 0 means 100ms. The value is kept between 1ms and 10s.",
   },
   {
     name: "backend-batch-limit",
     kind: "int",
     default: "0",
-    status: "ignored",
-    help: "Maximum number of operations before bbolt commits a batch. Kvorum writes its store continuously.",
+    status: "works",
+    help:
+      "Number of rows at which applied writes are flushed to the store. The value is kept at or below 100000, and " +
+      "a flush also starts at 16 MiB. 0 means 2000 rows or 512 KiB.",
+  },
+  {
+    name: "value-cache-bytes",
+    kind: "uint",
+    default: "0",
+    status: "works",
+    help:
+      "Size, in bytes, up to which reads can grow the value cache. 0 means a quarter of the container's memory limit. " +
+      "Without a limit, it means a quarter of the machine's memory, and at most 512 MiB.",
   },
   {
     name: "max-txn-ops",

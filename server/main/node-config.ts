@@ -1,11 +1,10 @@
 import type { Config } from "../config/config.ts";
-import { machineMemoryBytes } from "../host/machine-memory.ts";
-import { memoryLimits } from "../memory/limits.ts";
+import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
+import { defaultValueCacheBytes, memoryLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
+import { flushLimits } from "../replica/store/flush-limits.ts";
 import { callersMs } from "./listeners/early-peers.ts";
 
-/** Decoded records kept in memory for reads. */
-const VALUE_CACHE_BYTES = 16 * 1024 * 1024;
 /** The log since the last snapshot may take this part, and so may what is kept of it for slow followers. */
 const LOG_SHARE = 1 / 16;
 /** Reading so many records takes a start more than a second. */
@@ -50,7 +49,8 @@ export function nodeConfig(config: Config): NodeConfig {
     persistLeaseCheckpoints: config.featureGates.LeaseCheckpointPersist,
     corruptCheckMs: config.corruptCheckTimeMs > 0 ? config.corruptCheckTimeMs : undefined,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : undefined,
-    valueCacheBytes: VALUE_CACHE_BYTES,
+    valueCacheBytes: config.valueCacheBytes || defaultValueCacheBytes(memoryBytes, hasMemoryLimit()),
+    flushLimits: flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit),
     responseBudgetBytes,
     maxResponseBytes,
     savedIndexRecords: SAVED_INDEX_RECORDS,

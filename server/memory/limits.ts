@@ -24,6 +24,11 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
   };
 }
 
+/** Returns how large the value cache may grow unless `--value-cache-bytes` is set. */
+export function defaultValueCacheBytes(memoryBytes: number, hasMemoryLimit: boolean): number {
+  return Math.min(memoryBytes / 4, hasMemoryLimit ? Infinity : 512 * MIB);
+}
+
 /** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */
 export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
 

@@ -15,6 +15,8 @@ export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;
   /** The same for one of many: it is not kept any longer for having been read. */
   peek(revision: RevisionKey): Uint8Array | undefined;
+  /** Counts the records that a read found in memory, and those that it has to fetch. */
+  noteLookups(hits: number, misses: number): void;
   /** Whether to keep the records of a large read, of which this is the first that memory lacks. */
   admits(first: RevisionKey): boolean;
   /** Keeps a copy of a record that was fetched. */
@@ -93,8 +95,9 @@ function* batchOf(
 ): Fetching<readonly Uint8Array[]> {
   const isLarge = isLargeRead(revisions);
   const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
-  if (isComplete(records)) return records;
   const missing = revisions.filter((_, at) => records[at] === undefined);
+  cache.noteLookups(revisions.length - missing.length, missing.length);
+  if (isComplete(records)) return records;
   const fetched = must(yield missing, "the requested records are returned");
   remember(cache, missing, fetched, allowance);
   let next = 0;

@@ -8,4 +8,7 @@ export class MvccTallies {
   txns = 0;
   /** Keys and values that were put. */
   putBytes = 0;
+  /** Records that reads found in memory, and records that they fetched from the store. */
+  cacheHits = 0;
+  cacheMisses = 0;
 }

@@ -145,13 +145,18 @@ export class Mvcc implements RangeView, RecordCache {
     return this.#buffer.getRevision(main, sub) ?? this.#cache.peek(main, sub);
   }
 
+  noteLookups(hits: number, misses: number): void {
+    this.#tallies.cacheHits += hits;
+    this.#tallies.cacheMisses += misses;
+  }
+
   admits(first: RevisionKey): boolean {
     return this.#doorkeeper.admits(first);
   }
 
   /** What was read from the store goes into the cache. */
   remember(revision: RevisionKey, record: Uint8Array): void {
-    this.#cache.setCopy(revision.main, revision.sub, record);
+    this.#cache.setFetched(revision.main, revision.sub, record);
   }
 
   /** The value that a key had at a revision; for an event's prev_kv ask for mod_revision − 1. Undefined if none or compacted. */

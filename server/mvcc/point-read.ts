@@ -22,6 +22,7 @@ export function readPoint(view: RangeView & RecordCache, request: RangeRequest):
   if (version && !version.isTombstone) {
     const record = view.record(version);
     if (!record || record.length > MAX_RECORD_BYTES) return undefined;
+    view.noteLookups(1, 0);
     records.push(record);
   }
   view.noteRange();

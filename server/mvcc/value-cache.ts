@@ -1,97 +1,107 @@
 import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
-import { RecordColumns } from "./record-columns.ts";
-import { RevisionMap } from "./revision-map.ts";
+import { RecordTable } from "./record-table.ts";
 
-/** What the cache may hold if nothing else is said. */
-export const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
+/** What an entry costs beside its record: two to four slots in the table. */
+const ENTRY_OVERHEAD = 96;
 
-/** What an entry costs besides its record: map slot and array object. */
-const ENTRY_OVERHEAD = 128;
-
-/** A cache that nobody asks keeps this part of what it may: the last writes, for a reader who may come. */
-const UNASKED_SHARE = 1 / 4;
+/** The size of a generation before any read has missed. */
+const FIRST_GENERATION_BYTES = 8 * 1024 * 1024;
+/** A cache that is not read keeps this part of that: the latest writes, for a reader that may come. */
+const UNREAD_SHARE = 1 / 4;
+/** What is left of the cache's growth after a generation in which no read missed. */
+const DECAY = 7 / 8;
 
 /**
- * Stored records (raw bytes) of recent and hot revisions, bounded in bytes. Two generations: what is used moves
- * to the young one; when that has half of the bytes, the old one is dropped as a whole and the young one becomes
- * old. Nearly as good as LRU, without a list to keep.
+ * Caches the stored records (raw bytes) of recent and frequently read revisions, up to a limit in bytes.
+ *
+ * There are two generations. A record that is used moves to the young one. When that is full, the old one is dropped and
+ * the young one takes its place. This is nearly as good as LRU, and needs no list.
+ *
+ * The cache starts small, and grows by each record that a read had to fetch. Writes alone never make it grow, and it
+ * shrinks again when they are all that it sees.
  */
 export class ValueCache {
-  readonly #maxYoungBytes: number;
-  #young = new Generation();
-  #old = new Generation();
-  #youngBytes = 0;
-  #oldBytes = 0;
-  /** Generations that have begun since somebody last asked for a record. */
-  #unaskedTurns = Infinity;
+  readonly #maxGenerationBytes: number;
+  #young: Generation;
+  #old: Generation;
+  /** How much the misses have added to the size of a generation. */
+  #growthBytes = 0;
+  #hasMissed = false;
+  /** The number of generations that have begun since the last read. */
+  #unreadGenerations = Infinity;
 
-  constructor(maxBytes: number = DEFAULT_CACHE_BYTES) {
-    this.#maxYoungBytes = maxBytes / 2;
+  constructor(maxBytes: number) {
+    this.#maxGenerationBytes = maxBytes / 2;
+    this.#young = new Generation(this.#maxGenerationBytes);
+    this.#old = new Generation(0);
   }
 
   get bytes(): number {
-    return this.#youngBytes + this.#oldBytes;
+    return this.#young.bytes + this.#old.bytes;
   }
 
   get(main: Revision, sub: number): Uint8Array | undefined {
-    this.#unaskedTurns = 0;
-    const record = this.#young.get(main, sub);
+    this.#unreadGenerations = 0;
+    const record = this.#young.records.get(main, sub);
     if (record) return record;
-    const old = this.#old.get(main, sub);
-    if (old) this.setCopy(main, sub, old);
+    const old = this.#old.records.get(main, sub);
+    if (old) this.#addCopy(main, sub, old);
     return old;
   }
 
-  /** The same for a large read, whose records do not count as used: it would copy a whole generation, and push out the other one. */
+  /** Like `get`, but does not count as a use. A large read would otherwise copy one generation and evict the other. */
   peek(main: Revision, sub: number): Uint8Array | undefined {
-    this.#unaskedTurns = 0;
-    return this.#young.get(main, sub) ?? this.#old.get(main, sub);
+    this.#unreadGenerations = 0;
+    return this.#young.records.get(main, sub) ?? this.#old.records.get(main, sub);
   }
 
-  /** For a record that may be a small part of something large. Copies share slabs: V8 frees buffers one by one, while the loop waits. */
-  setCopy(main: Revision, sub: number, record: Uint8Array): void {
-    if (this.#makeRoom(main, sub, record)) this.#young.set(main, sub, this.#young.copies.copyOf(record));
+  /** Adds a copy of a record that a read had to fetch, and lets the cache grow by as much. */
+  setFetched(main: Revision, sub: number, record: Uint8Array): void {
+    this.#hasMissed = true;
+    this.#growthBytes = Math.min(this.#maxGenerationBytes, this.#growthBytes + record.length + ENTRY_OVERHEAD);
+    this.#addCopy(main, sub, record);
   }
 
-  /** For a record that has just been written. */
+  /** Adds a record that has just been written. */
   set(main: Revision, sub: number, record: Uint8Array): void {
-    if (this.#makeRoom(main, sub, record)) this.#young.set(main, sub, record);
+    if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, record);
   }
 
-  /** False: the young generation has the record already, or it is larger than half of the cache. */
-  #makeRoom(main: Revision, sub: number, record: Uint8Array): boolean {
+  /** The record may be a small part of a large buffer. Copies share slabs, because V8 frees buffers on the event loop. */
+  #addCopy(main: Revision, sub: number, record: Uint8Array): void {
+    if (this.#reserve(main, sub, record)) this.#young.records.add(main, sub, this.#young.copies.copyOf(record));
+  }
+
+  /** Returns false if the young generation already has the record, or if the record is larger than half the cache. */
+  #reserve(main: Revision, sub: number, record: Uint8Array): boolean {
     const bytes = record.length + ENTRY_OVERHEAD;
-    if (bytes > this.#maxYoungBytes || this.#young.get(main, sub)) return false;
-    const maxBytes = this.#maxYoungBytes * (this.#unaskedTurns < 2 ? 1 : UNASKED_SHARE);
-    if (this.#youngBytes > 0 && this.#youngBytes + bytes > maxBytes) this.#turn();
-    this.#youngBytes += bytes;
+    if (bytes > this.#maxGenerationBytes || this.#young.records.has(main, sub)) return false;
+    if (this.#young.bytes > 0 && this.#young.bytes + bytes > this.#generationBytes) this.#rotate();
+    this.#young.bytes += bytes;
     return true;
   }
 
-  #turn(): void {
-    this.#unaskedTurns++;
+  get #generationBytes(): number {
+    const bytes = Math.min(this.#maxGenerationBytes, FIRST_GENERATION_BYTES + this.#growthBytes);
+    return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SHARE;
+  }
+
+  #rotate(): void {
+    if (!this.#hasMissed) this.#growthBytes *= DECAY;
+    this.#hasMissed = false;
+    this.#unreadGenerations++;
     this.#old = this.#young;
-    this.#oldBytes = this.#youngBytes;
-    this.#young = new Generation();
-    this.#youngBytes = 0;
+    this.#young = new Generation(this.#maxGenerationBytes);
   }
 }
 
-/** What is written comes in order, and is most of it. */
 class Generation {
   readonly copies = new Slab();
-  readonly #inOrder = new RecordColumns();
-  readonly #others = new RevisionMap<Uint8Array>();
+  readonly records: RecordTable;
+  bytes = 0;
 
-  get(main: Revision, sub: number): Uint8Array | undefined {
-    // None of the others comes after the last one in order.
-    if (this.#inOrder.isNext(main, sub)) return undefined;
-    return this.#others.get(main, sub) ?? this.#inOrder.get(main, sub);
-  }
-
-  set(main: Revision, sub: number, record: Uint8Array): void {
-    if (this.#inOrder.isNext(main, sub)) this.#inOrder.append(main, sub, record);
-    else this.#others.set(main, sub, record);
+  constructor(maxBytes: number) {
+    this.records = new RecordTable(maxBytes);
   }
 }

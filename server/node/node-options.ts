@@ -6,6 +6,7 @@ import type { LogTallies } from "../consensus/log-tallies.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
 import type { Log, LogClient, LogStart } from "../ports/log.ts";
+import type { FlushLimits } from "../replica/store/flush-limits.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
@@ -56,6 +57,7 @@ export interface NodeConfig {
   /** How often the leader compares the hashes of finished compactions; undefined: never. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
+  readonly flushLimits?: FlushLimits;
   /** The memory that large responses may use together until they are sent. */
   readonly responseBudgetBytes: number;
   /** The memory that one response may use. */

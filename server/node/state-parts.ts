@@ -54,7 +54,7 @@ export function makeStateParts(
   const views = new Pins();
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const { tallies = new NodeTallies() } = world;
-  const flusher = new StoreFlusher(replica, clock, onFailure, tallies);
+  const flusher = new StoreFlusher(replica, clock, onFailure, tallies, config.flushLimits);
   const reads = { replica, flusher, pins, views, workQueue, tallies };
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);

@@ -12,6 +12,8 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
       ["etcd_mvcc_put_total", "Total number of puts seen by this member.", () => mvcc.puts],
       ["etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => mvcc.deletes],
       ["etcd_mvcc_txn_total", "Total number of txns seen by this member.", () => mvcc.txns],
+      ["kvorum_value_cache_hits_total", "Stored values that requests found in memory.", () => mvcc.cacheHits],
+      ["kvorum_value_cache_misses_total", "Stored values that requests fetched from LevelDB.", () => mvcc.cacheMisses],
       [
         "etcd_debugging_mvcc_db_compaction_keys_total",
         "Total number of db keys compacted.",
@@ -86,6 +88,7 @@ function sizes(node: Node): readonly MetricRow[] {
       "The number of open reads, which delay the deletion of the revisions that they need.",
       () => node.openReads,
     ],
+    ["kvorum_value_cache_bytes", "Current size of the value cache in bytes.", () => node.machine.mvcc.cacheBytes],
     ["etcd_debugging_mvcc_keys_total", "Total number of keys.", () => node.machine.mvcc.keyCount],
     ["etcd_debugging_mvcc_current_revision", "The current revision of store.", () => node.machine.mvcc.currentRevision],
     [

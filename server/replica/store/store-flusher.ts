@@ -3,14 +3,9 @@ import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { nextTurn } from "../../ports/pause.ts";
 import { NodeTallies } from "../node-tallies.ts";
+import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../volume/replica.ts";
 
-/** Buffered rows are flushed after at most this long (etcd's backend batch interval). */
-const FLUSH_AFTER_MS = 100;
-/** A flush starts early at this size. LevelDB copies a batch on the event loop, at about 2 ms per MiB of small rows. */
-const FLUSH_AT_BYTES = 512 * 1024;
-/** A flush also starts at this many rows. Each costs over a microsecond, even a deletion with hardly any bytes. */
-const FLUSH_AT_ROWS = 2000;
 /** Above this size, applying waits for a flush, which bounds the buffer's memory. */
 export const MAX_BUFFERED_BYTES = 128 * 1024 * 1024;
 
@@ -26,16 +21,24 @@ export class StoreFlusher {
   readonly #clock: Clock;
   readonly #onFailure: (error: unknown) => void;
   readonly #tallies: NodeTallies;
+  readonly #limits: FlushLimits;
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
   #isStopped = false;
   #flushedRevision: Revision = 0;
 
-  constructor(replica: Replica, clock: Clock, onFailure: (error: unknown) => void, tallies = new NodeTallies()) {
+  constructor(
+    replica: Replica,
+    clock: Clock,
+    onFailure: (error: unknown) => void,
+    tallies = new NodeTallies(),
+    limits = DEFAULT_FLUSH_LIMITS,
+  ) {
     this.#replica = replica;
     this.#clock = clock;
     this.#onFailure = onFailure;
     this.#tallies = tallies;
+    this.#limits = limits;
   }
 
   /** Schedules a flush. Call it after applying entries. */
@@ -45,7 +48,7 @@ export class StoreFlusher {
       if (!this.#running) this.#inBackground();
       return;
     }
-    this.#timer ??= this.#clock.after(FLUSH_AFTER_MS, () => {
+    this.#timer ??= this.#clock.after(this.#limits.intervalMs, () => {
       this.#timer = undefined;
       if (!this.#running) this.#inBackground();
     });
@@ -111,7 +114,7 @@ export class StoreFlusher {
 
   get #isFull(): boolean {
     const { buffer } = this.#replica.machine;
-    return buffer.bytes >= FLUSH_AT_BYTES || buffer.activeRows >= FLUSH_AT_ROWS;
+    return buffer.bytes >= this.#limits.bytes || buffer.activeRows >= this.#limits.rows;
   }
 
   #inBackground(): void {

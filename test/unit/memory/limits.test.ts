@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memoryLimits } from "../../../server/memory/limits.ts";
+import { defaultValueCacheBytes, memoryLimits } from "../../../server/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 
@@ -17,3 +17,12 @@ test.each([
     });
   },
 );
+
+test.each([
+  [512, true, 128],
+  [16_384, true, 4096],
+  [1024, false, 256],
+  [65_536, false, 512],
+])("with %i MiB (a container limit: %s), the value cache may grow to %i MiB", (memory, hasLimit, cache) => {
+  expect(defaultValueCacheBytes(memory * 2 ** 20, hasLimit)).toBe(cache * 2 ** 20);
+});

@@ -8,7 +8,13 @@ import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { TestMachine } from "../../support/test-machine.ts";
 
-const NO_CACHE = { record: () => undefined, peek: () => undefined, admits: () => false, remember: () => undefined };
+const NO_CACHE = {
+  record: () => undefined,
+  peek: () => undefined,
+  noteLookups: () => undefined,
+  admits: () => false,
+  remember: () => undefined,
+};
 
 function revisions(from: number, count: number): RevisionKey[] {
   return Array.from({ length: count }, (_, at) => ({ main: from + at, sub: 0, isTombstone: false }));

@@ -132,7 +132,13 @@ test("a message is what the generated codec makes of it", () => {
 test("all pieces together leave no more in the cache than one read does", () => {
   const m = new TestMachine();
   for (let at = 0; at < 20; at++) m.put(`k${String(at)}`, "x".repeat(1_000_000));
-  const cache = { record: () => undefined, peek: () => undefined, admits: () => true, remember: vi.fn() };
+  const cache = {
+    record: () => undefined,
+    peek: () => undefined,
+    noteLookups: () => undefined,
+    admits: () => true,
+    remember: vi.fn(),
+  };
   const pieces = new RangePieces(m.machine.mvcc, cache, create(RangeRequestSchema, ALL));
   while (!pieces.isOver) {
     const { read } = m.run(pieces.next());

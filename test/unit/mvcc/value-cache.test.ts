@@ -67,3 +67,47 @@ test("a cache that nobody asks stays small, and grows when somebody does", () =>
   expect(mostBytes(true)).toBeGreaterThan(95_000);
   expect(mostBytes(false)).toBeLessThanOrEqual(25_000);
 });
+
+const MIB = 1024 * 1024;
+const KIB_RECORD = new Uint8Array(1024);
+
+test("a large cache grows with the records that reads miss, and with nothing else", () => {
+  const cache = new ValueCache(512 * MIB);
+  for (let main = 1; main <= 50_000; main++) {
+    cache.set(main, 0, KIB_RECORD);
+    cache.get(main, 0);
+  }
+  expect(cache.bytes).toBeLessThanOrEqual(16 * MIB);
+  const readAll = () => {
+    let misses = 0;
+    for (let main = 1; main <= 50_000; main++) {
+      if (cache.get(main, 0)) continue;
+      misses++;
+      cache.setFetched(main, 0, KIB_RECORD);
+    }
+    return misses;
+  };
+  expect(readAll()).toBeGreaterThan(30_000);
+  readAll();
+  expect(readAll()).toBe(0);
+  for (let main = 50_001; main <= 600_000; main++) cache.set(main, 0, KIB_RECORD);
+  expect(cache.bytes).toBeLessThanOrEqual(16 * MIB);
+});
+
+test("misses never grow the cache beyond its limit", () => {
+  const cache = new ValueCache(24 * MIB);
+  let most = 0;
+  for (let main = 1; main <= 60_000; main++) {
+    if (!cache.get(main, 0)) cache.setFetched(main, 0, KIB_RECORD);
+    most = Math.max(most, cache.bytes);
+  }
+  expect(most).toBeGreaterThan(23 * MIB);
+  expect(most).toBeLessThanOrEqual(24 * MIB);
+});
+
+test("revisions that differ only above 32 bits are told apart", () => {
+  const cache = new ValueCache(64 * MIB);
+  const mains = [7, 2 ** 32 + 7, 2 ** 40 + 7, Number.MAX_SAFE_INTEGER];
+  for (const [at, main] of mains.entries()) cache.set(main, 0, Uint8Array.of(at));
+  expect([...mains, 2 ** 33 + 7].map((main) => cache.get(main, 0)?.[0])).toEqual([0, 1, 2, 3, undefined]);
+});

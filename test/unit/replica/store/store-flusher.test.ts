@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import type { StoreOperation } from "../../../../server/backend/store.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
+import { flushLimits } from "../../../../server/replica/store/flush-limits.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -53,6 +54,42 @@ describe("the store flusher", () => {
     flusher.onApplied();
     await turn();
     expect(writes).toHaveLength(1);
+  });
+
+  function tuned(intervalMs, rows) {
+    const replica = { machine: source.machine, store, storeFolder: "", confState };
+    return new StoreFlusher(replica, clock, () => undefined, undefined, flushLimits(intervalMs, rows));
+  }
+
+  test("flushes after the configured interval", async () => {
+    source.put("a", "1");
+    tuned(2000, 0).onApplied();
+    clock.advance(1999);
+    await turn();
+    expect(writes).toHaveLength(0);
+    clock.advance(1);
+    await turn();
+    expect(writes).toHaveLength(1);
+  });
+
+  test("flushes at the configured number of rows, also beyond the default size", async () => {
+    flusher = tuned(0, 10);
+    while (source.machine.buffer.activeRows < 10) {
+      flusher.onApplied();
+      await turn();
+      expect(writes).toHaveLength(0);
+      source.put("a", "x".repeat(200_000));
+    }
+    flusher.onApplied();
+    await turn();
+    expect(writes).toHaveLength(1);
+  });
+
+  test("keeps configured limits within the safe bounds", () => {
+    expect(flushLimits(0, 0)).toEqual({ intervalMs: 100, rows: 2000, bytes: 512 * 1024 });
+    expect(flushLimits(-5, -1)).toEqual(flushLimits(0, 0));
+    expect(flushLimits(0.001, 1)).toMatchObject({ intervalMs: 1, rows: 1 });
+    expect(flushLimits(3_600_000, 1e9)).toEqual({ intervalMs: 10_000, rows: 100_000, bytes: 16 * 1024 * 1024 });
   });
 
   test("says how far the store is, with the configuration there", async () => {

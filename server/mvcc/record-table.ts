@@ -1,0 +1,88 @@
+import type { Revision } from "../base/ids.ts";
+
+/** The fields of a slot beside its main revision: the sub revision, and where the record is. */
+const [SUB, BUFFER, OFFSET, LENGTH, WIDTH] = [0, 1, 2, 3, 4];
+const FIRST_SLOTS = 64;
+/** A shard holds the records of this many bytes, so that growing one takes a few milliseconds at most. */
+const SHARD_BYTES = 4 * 1024 * 1024;
+/** No record has this main revision. */
+const FREE = -1;
+
+/**
+ * A hash table from revisions to records. It keeps each record as a position in its buffer, in typed arrays. An object
+ * and a map entry per record would fill V8's heap, and every full collection would visit them.
+ */
+export class RecordTable {
+  readonly #shards: (Shard | undefined)[];
+  readonly #buffers: ArrayBufferLike[] = [];
+
+  /** `expectedBytes` is the total size that the records are expected to reach. It only sets the number of shards. */
+  constructor(expectedBytes: number) {
+    this.#shards = Array.from({ length: Math.max(1, Math.ceil(expectedBytes / SHARD_BYTES)) });
+  }
+
+  has(main: Revision, sub: number): boolean {
+    const shard = this.#shards[main % this.#shards.length];
+    return shard !== undefined && shard.mains[shard.slotOf(main, sub)] !== FREE;
+  }
+
+  get(main: Revision, sub: number): Uint8Array | undefined {
+    const shard = this.#shards[main % this.#shards.length];
+    if (!shard) return undefined;
+    const slot = shard.slotOf(main, sub);
+    if (shard.mains[slot] === FREE) return undefined;
+    const [fields, at] = [shard.fields, slot * WIDTH];
+    const buffer = this.#buffers[fields[at + BUFFER] as number] as ArrayBufferLike;
+    return new Uint8Array(buffer, fields[at + OFFSET], fields[at + LENGTH]);
+  }
+
+  /** Adds a record that is not in the table yet. The table keeps the record's whole buffer alive. */
+  add(main: Revision, sub: number, { buffer, byteOffset, length }: Uint8Array): void {
+    if (this.#buffers.at(-1) !== buffer) this.#buffers.push(buffer);
+    const shard = (this.#shards[main % this.#shards.length] ??= new Shard());
+    shard.add(main, sub, this.#buffers.length - 1, byteOffset, length);
+  }
+}
+
+/** Open addressing with linear probing. The number of slots is a power of two, and at most half of them are used. */
+class Shard {
+  mains = new Float64Array(FIRST_SLOTS).fill(FREE);
+  fields = new Uint32Array(FIRST_SLOTS * WIDTH);
+  #count = 0;
+
+  /** Returns the slot that holds the revision, or the free slot where it belongs. */
+  slotOf(main: Revision, sub: number): number {
+    const { mains, fields } = this;
+    const mask = mains.length - 1;
+    const mixed = Math.imul(main, 0x9e_37_79_b1) + Math.imul(sub, 0x85_eb_ca_6b);
+    let slot = (mixed ^ (mixed >>> 15)) & mask;
+    while (mains[slot] !== FREE && (mains[slot] !== main || fields[slot * WIDTH + SUB] !== sub))
+      slot = (slot + 1) & mask;
+    return slot;
+  }
+
+  add(main: Revision, sub: number, buffer: number, offset: number, length: number): void {
+    if (2 * ++this.#count > this.mains.length) this.#grow();
+    const slot = this.slotOf(main, sub);
+    const [fields, at] = [this.fields, slot * WIDTH];
+    this.mains[slot] = main;
+    fields[at + SUB] = sub;
+    fields[at + BUFFER] = buffer;
+    fields[at + OFFSET] = offset;
+    fields[at + LENGTH] = length;
+  }
+
+  #grow(): void {
+    const { mains, fields } = this;
+    this.mains = new Float64Array(2 * mains.length).fill(FREE);
+    this.fields = new Uint32Array(2 * fields.length);
+    for (let old = 0; old < mains.length; old++) {
+      const main = mains[old] as number;
+      if (main === FREE) continue;
+      const slot = this.slotOf(main, fields[old * WIDTH + SUB] as number);
+      this.mains[slot] = main;
+      for (let field = 0; field < WIDTH; field++)
+        this.fields[slot * WIDTH + field] = fields[old * WIDTH + field] as number;
+    }
+  }
+}

@@ -1,0 +1,31 @@
+/** When the write buffer is flushed to the store: as soon as one of the three limits is reached. */
+export interface FlushLimits {
+  readonly intervalMs: number;
+  readonly rows: number;
+  readonly bytes: number;
+}
+
+/**
+ * The interval is etcd's. LevelDB copies a batch on the event loop, at about 2 ms per MiB of small rows, and each row
+ * costs over a microsecond.
+ */
+export const DEFAULT_FLUSH_LIMITS: FlushLimits = { intervalMs: 100, rows: 2000, bytes: 512 * 1024 };
+
+/** Every flush is synced, so flushing more often would only take the disk from the WAL. */
+const MIN_INTERVAL_MS = 1;
+/** These bound the buffer's memory, and how much of the WAL a restart replays. */
+const MAX_INTERVAL_MS = 10_000;
+const MAX_ROWS = 100_000;
+const MAX_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Returns the limits for `--backend-batch-interval` and `--backend-batch-limit`. As in etcd, 0 selects the default.
+ * etcd accepts any value, so one outside the safe bounds is moved to the nearest bound.
+ */
+export function flushLimits(intervalMs: number, rows: number): FlushLimits {
+  return {
+    ...DEFAULT_FLUSH_LIMITS,
+    ...(intervalMs > 0 && { intervalMs: Math.min(Math.max(intervalMs, MIN_INTERVAL_MS), MAX_INTERVAL_MS) }),
+    ...(rows > 0 && { rows: Math.min(rows, MAX_ROWS), bytes: MAX_BYTES }),
+  };
+}
