@@ -96,6 +96,7 @@ const verify: readonly Step[] = [
   { name: "demo", command: testFiles("test/package/demo") },
   { name: "full-disk", command: suite("full-disk") },
   { name: "bench", command: ["node", "test/bench/bench.ts"] },
+  { name: "bench-production", command: ["node", "test/bench/bench.ts", "production"] },
 ];
 
 /** The steps of each tier. */

@@ -11,9 +11,11 @@ import { ceiling } from "./ceiling.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
 import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
 import { otherExperiments } from "./other-figures.ts";
+import { production } from "./production/production.ts";
 import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
 
 const HELP = `npm run bench -- [options]
+npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
 
 etcd's own load generator against real etcd and Kvorum, which take turns with each load; each round has fresh clusters: puts
 of 16-byte keys and 256-byte values, ranges of one key, linearizable and serializable, with 1 and 3 members and 1, 100 and
@@ -30,6 +32,8 @@ writes while members are killed. Results are written as JSON and markdown to --o
 
 Fails when a figure misses its floor beside etcd's (test/bench/floors.ts, test/bench/other-figures.ts).
 `;
+
+if (process.argv[2] === "production") process.exit(await production(process.argv.slice(3)));
 
 const { values } = parseArgs({
   options: {

@@ -1,0 +1,36 @@
+import { readdirSync, statfsSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Workload } from "./driver.ts";
+
+const GIB = 1024 ** 3;
+/** Allowances for the estimate: a row's key and framing, the rate of the two steps that overwrite keys, and preallocated files. */
+const ROW_OVERHEAD_BYTES = 256;
+const WRITES_PER_SECOND = 10_000;
+const FIXED_BYTES = GIB / 4;
+
+/** An estimate of the bytes that one store holds before its compaction. */
+function storeBytes({ keys, valueBytes, seconds }: Workload): number {
+  return (keys + 2 * seconds * WRITES_PER_SECOND) * (valueBytes + ROW_OVERHEAD_BYTES);
+}
+
+/** A quota that the workload does not reach. */
+export function quotaBytes(workload: Workload): number {
+  return Math.max(8 * GIB, 4 * storeBytes(workload));
+}
+
+/** Throws unless there is room for each member's store and log, and for the copy that one defragmentation makes. */
+export function requireFreeDisk(workload: Workload, members: number): void {
+  const needed = (2 * members + 1) * storeBytes(workload) + members * FIXED_BYTES;
+  const { bavail, bsize } = statfsSync(tmpdir());
+  if (bavail * bsize >= needed) return;
+  const sizes = `about ${(needed / GIB).toFixed(1)} GiB in ${tmpdir()}, which has ${((bavail * bsize) / GIB).toFixed(1)} GiB free`;
+  throw new Error(`the run needs ${sizes}. Use fewer --keys${members > 1 ? ", --apart" : ""} or another TMPDIR`);
+}
+
+/** The disk space of a folder. A running member may delete files meanwhile. */
+export function usedBytes(folder: string): number {
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .map((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.blocks ?? 0)
+    .reduce((sum, blocks) => sum + blocks * 512, 0);
+}

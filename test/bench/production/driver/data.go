@@ -1,0 +1,59 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+)
+
+const (
+	prefix     = "/registry/pods/"
+	namespaces = 256
+	valueText  = `{"name":"app","image":"registry.example/app:1.0","ready":true},`
+)
+
+// keyID scatters the numbers of the keys without collisions. Keys sort in the order of their IDs.
+func keyID(number int) uint64 {
+	id := uint64(number+1) * 0x9e3779b97f4a7c15
+	id ^= id >> 32
+	return id * 0xd6e8feb86659fd93
+}
+
+func namespaceOf(id uint64) int {
+	return int(id >> 56)
+}
+
+func namespacePrefix(namespace int) string {
+	return fmt.Sprintf("%steam-%02x/", prefix, namespace)
+}
+
+func keyOf(id uint64) string {
+	return fmt.Sprintf("%sapp-%016x", namespacePrefix(namespaceOf(id)), id)
+}
+
+func (s *store) randomKey() string {
+	return keyOf(keyID(rand.IntN(s.keys)))
+}
+
+// sortedIDs returns the IDs of all keys in the order in which a list returns them.
+func (s *store) sortedIDs() []uint64 {
+	ids := make([]uint64, s.keys)
+	for number := range ids {
+		ids[number] = keyID(number)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// newValue returns half random bytes and half repeated text, which compresses about as an API object does.
+func (s *store) newValue() string {
+	value := make([]byte, 0, s.valueBytes+len(valueText)+8)
+	for len(value) < s.valueBytes/2 {
+		value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
+	}
+	for len(value) < s.valueBytes {
+		value = append(value, valueText...)
+	}
+	return string(value[:s.valueBytes])
+}

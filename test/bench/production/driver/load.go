@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// firstSeconds is the start of a step, which does not count as warm. A short step uses its first third.
+const firstSeconds = 2 * time.Second
+
+type operation func(context.Context, *clientv3.Client) error
+
+// span is the time of one operation, counted from the start of the step.
+type span struct{ from, to time.Duration }
+
+// timed repeats an operation on every client for the duration of the step.
+func (s *store) timed(ctx context.Context, run operation) (figures, error) {
+	return s.load(ctx, func(elapsed time.Duration) operation {
+		if elapsed >= s.duration {
+			return nil
+		}
+		return run
+	})
+}
+
+// load has every client run operations until next returns nil. The first error ends the step.
+func (s *store) load(ctx context.Context, next func(elapsed time.Duration) operation) (figures, error) {
+	for _, connection := range s.connections {
+		if _, err := connection.MemberList(ctx); err != nil {
+			return nil, err
+		}
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	spans := make([][]span, s.clients)
+	var clients sync.WaitGroup
+	start := time.Now()
+	for client := range s.clients {
+		clients.Add(1)
+		go func() {
+			defer clients.Done()
+			for run := next(0); run != nil; run = next(time.Since(start)) {
+				from := time.Since(start)
+				if err := run(ctx, s.connection(client)); err != nil {
+					fail(err)
+					return
+				}
+				spans[client] = append(spans[client], span{from, time.Since(start)})
+			}
+		}()
+	}
+	clients.Wait()
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
+	elapsed := time.Since(start)
+	return summarize(slices.Concat(spans...), elapsed), nil
+}
+
+func summarize(spans []span, elapsed time.Duration) figures {
+	warmFrom := min(firstSeconds, elapsed/3)
+	latencies := make([]time.Duration, len(spans))
+	for i, each := range spans {
+		latencies[i] = each.to - each.from
+	}
+	slices.Sort(latencies)
+	return figures{
+		"operations":     float64(len(spans)),
+		"firstPerSecond": rate(spans, span{0, warmFrom}),
+		"warmPerSecond":  rate(spans, span{warmFrom, elapsed}),
+		"p99Ms":          milliseconds(latencies[int(math.Ceil(0.99*float64(len(spans))))-1]),
+	}
+}
+
+// rate counts each operation by its share of time inside the window, so that slow operations give a rate too.
+func rate(spans []span, window span) float64 {
+	operations := 0.0
+	for _, each := range spans {
+		if inside := min(each.to, window.to) - max(each.from, window.from); inside > 0 {
+			operations += float64(inside) / float64(each.to-each.from)
+		}
+	}
+	return operations / (window.to - window.from).Seconds()
+}
+
+func milliseconds(duration time.Duration) float64 {
+	return duration.Seconds() * 1000
+}

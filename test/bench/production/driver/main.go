@@ -1,0 +1,61 @@
+// The driver runs one step of the production benchmark through etcd's Go client, and prints its figures as JSON.
+// It exits with status 1 if a request fails or returns a wrong result.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"log"
+	"os"
+	"time"
+)
+
+// figures holds the results of one step by name.
+type figures map[string]float64
+
+var steps = map[string]func(*store, context.Context) (figures, error){
+	"fill":        (*store).fill,
+	"count":       (*store).count,
+	"get":         (*store).randomGet,
+	"update":      (*store).update,
+	"put":         (*store).put,
+	"watched-put": (*store).watchedPut,
+	"page":        (*store).page,
+	"list":        (*store).namespaceList,
+	"compact":     besideWriter((*store).compact),
+	"snapshot":    besideWriter((*store).snapshot),
+	"hash":        besideWriter((*store).hash),
+	"defragment":  besideWriter((*store).defragment),
+	"first-read":  (*store).firstRead,
+}
+
+// stepTimeout ends a step whose server has stopped answering.
+const stepTimeout = 2 * time.Hour
+
+func main() {
+	log.SetFlags(0)
+	s := &store{}
+	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL")
+	flag.IntVar(&s.keys, "keys", 0, "keys in the store")
+	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
+	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")
+	flag.DurationVar(&s.duration, "duration", 0, "length of a timed step")
+	flag.Parse()
+	step, ok := steps[flag.Arg(0)]
+	if !ok {
+		log.Fatalf("unknown step %q", flag.Arg(0))
+	}
+	if err := s.connect(); err != nil {
+		log.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), s.duration+stepTimeout)
+	defer cancel()
+	result, err := step(s, ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := json.NewEncoder(os.Stdout).Encode(result); err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,103 @@
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { serverBinary, SERVER_HELP, type ServerBinary } from "../../support/server-binary.ts";
+import type { Workload } from "./driver.ts";
+import { STEPS, type Step } from "./steps.ts";
+
+const HELP = `npm run bench -- production [options]
+
+Runs the workloads of a Kubernetes control plane against one member each of etcd 3.7 and Kvorum, through etcd's Go client.
+The steps, in order: ${STEPS.map(({ name }) => `\n  ${name}`).join("")}
+
+  --keys N          keys in the store (default 100000)
+  --value-bytes N   size of each value (default 1024)
+  --seconds N       length of each timed step (default 6)
+  --rounds N        rounds whose median counts, each with fresh members (default 1)
+  --only REGEXP     only the steps that match, and the steps that they need
+  --server NAME     ${SERVER_HELP}
+  --flags=FLAGS     extra flags for that server, as in --flags="--backend-batch-limit=100 --backend-batch-interval=10ms"
+  --also SERVER     one more column: a name or path as for --server, followed by its own flags. Repeatable. Examples:
+                    --also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"
+  --apart           run all steps on one server before the next starts, for stores that do not fit on the machine together
+  --out FOLDER      where to write Markdown and JSON; "none" writes nothing (default test/bench/results, or none with --only)
+
+The stores are kept under TMPDIR. An error or a wrong result fails the run. A missed target (test/bench/production/targets.ts) does not.
+`;
+
+const OPTIONS = {
+  keys: { type: "string", default: "100000" },
+  "value-bytes": { type: "string", default: "1024" },
+  seconds: { type: "string", default: "6" },
+  rounds: { type: "string", default: "1" },
+  only: { type: "string" },
+  server: { type: "string", default: "kvorum" },
+  flags: { type: "string", default: "" },
+  also: { type: "string", multiple: true },
+  apart: { type: "boolean", default: false },
+  out: { type: "string" },
+  help: { type: "boolean", default: false },
+} as const;
+
+/** A transaction of 100 such values fits the default --max-request-bytes. */
+const MAX_VALUE_BYTES = 15_000;
+
+/** A server with its extra flags: one column of the report. */
+export interface Contender {
+  readonly label: string;
+  readonly binary: ServerBinary;
+  readonly flags: readonly string[];
+}
+
+export interface Options extends Workload {
+  readonly rounds: number;
+  readonly steps: readonly Step[];
+  /** etcd comes first. */
+  readonly contenders: readonly Contender[];
+  readonly isApart: boolean;
+  readonly out: string | undefined;
+}
+
+/** Parses the arguments after "production". For --help it prints the text, and the process ends. */
+export function parseOptions(args: readonly string[]): Options {
+  const { values } = parseArgs({ args: [...args], options: OPTIONS });
+  if (values.help) {
+    console.log(HELP);
+    process.exit(0);
+  }
+  const count = (name: "keys" | "value-bytes" | "seconds" | "rounds"): number => {
+    const value = Number(values[name]);
+    if (!Number.isSafeInteger(value) || value < 1) throw new Error(`--${name} must be a positive integer`);
+    return value;
+  };
+  if (count("value-bytes") > MAX_VALUE_BYTES) {
+    throw new Error(`--value-bytes must be at most ${String(MAX_VALUE_BYTES)}, so that 100 puts fit in one request`);
+  }
+  const out = values.out ?? (values.only === undefined ? join(import.meta.dirname, "../results") : "none");
+  return {
+    keys: count("keys"),
+    valueBytes: count("value-bytes"),
+    seconds: count("seconds"),
+    rounds: count("rounds"),
+    steps: matchingSteps(new RegExp(values.only ?? "")),
+    contenders: [
+      contender("etcd", "etcd-3.7"),
+      contender("Kvorum", `${values.server} ${values.flags}`),
+      ...(values.also ?? []).map((text, at) => contender(`Kvorum ${String(at + 2)}`, text)),
+    ],
+    isApart: values.apart,
+    out: out === "none" ? undefined : out,
+  };
+}
+
+function matchingSteps(pattern: RegExp): readonly Step[] {
+  const matching = STEPS.filter(({ name }) => pattern.test(name));
+  if (matching.length === 0) throw new Error("--only matches no step. --help lists the steps");
+  return STEPS.filter((step) => matching.includes(step) || matching.some(({ needs }) => needs.includes(step.name)));
+}
+
+/** The name or path ends at the first flag, so a path may contain spaces. */
+function contender(label: string, text: string): Contender {
+  const [name = ""] = text.trim().split(/ +(?=--)/);
+  const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
+  return { label, binary: serverBinary(name), flags };
+}

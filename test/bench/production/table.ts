@@ -1,0 +1,51 @@
+import { markdownTable } from "../report.ts";
+import type { Figures, Workload } from "./driver.ts";
+import { summarizeFigure, type Sample } from "./summary.ts";
+import { isMet, targetOf, type Target } from "./targets.ts";
+
+/** The figures that a step can have, in the order of their rows. */
+const FIGURES = Object.entries({
+  warmPerSecond: "per second, warm",
+  firstPerSecond: "per second, first seconds",
+  p99Ms: "p99, ms",
+  cpuMicros: "server CPU per operation, µs",
+  watcherLagMs: "watcher's lag at the end, ms",
+  seconds: "time, s",
+  longestWaitMs: "writer's longest wait, ms",
+  anonymousMib: "anonymous memory afterwards, MiB",
+  diskMib: "disk afterwards, MiB",
+});
+
+/** One row for each figure of each step. The first server is the baseline of the ratios. */
+export function resultTable(samples: readonly Sample[], servers: readonly string[], workload: Workload): string {
+  const [baseline = "", ...others] = servers;
+  const rows = [...Map.groupBy(samples, ({ step }) => step)].flatMap(([step, ofStep]) =>
+    FIGURES.filter(([figure]) => ofStep[0]?.figures[figure] !== undefined).map(([figure, label], at) => {
+      const target = targetOf(step, figure, workload);
+      const summaries = servers.map((server) => summarizeFigure(ofStep, figure, server, baseline));
+      return [
+        at === 0 ? step : "",
+        label,
+        ...summaries.map(({ value }) => formatted(value)),
+        ...summaries.slice(1).map(({ ratio }) => ratioCell(ratio, target)),
+        target ? `${target.bound} ${target.ratio.toFixed(1)}` : "",
+      ];
+    }),
+  );
+  const ratios = others.map((server) => `${server} ÷ ${baseline}`);
+  return markdownTable(["Step", "Figure", ...servers, ...ratios, "Target"], rows);
+}
+
+/** The main figure of a step, for a line of progress. */
+export function mainFigure({ warmPerSecond, seconds = Number.NaN }: Figures): string {
+  return warmPerSecond === undefined ? `${formatted(seconds)} s` : `${formatted(warmPerSecond)} per second`;
+}
+
+function ratioCell(ratio: number | undefined, target: Target | undefined): string {
+  if (ratio === undefined) return "";
+  return target && !isMet(target, ratio) ? `${ratio.toFixed(2)} **missed**` : ratio.toFixed(2);
+}
+
+function formatted(value: number): string {
+  return value.toLocaleString("en-US", value < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
+}

@@ -1,0 +1,44 @@
+import type { Workload } from "./driver.ts";
+
+/** A bound for the ratio Kvorum ÷ etcd. */
+export interface Target {
+  readonly bound: "at least" | "at most";
+  readonly ratio: number;
+}
+
+/** For 100,000 keys of 1 KiB, for 1,000,000 keys of 1 KiB, and for a store of about 10 GB. */
+type BySize = readonly [small: number, medium?: number, large?: number];
+
+const WARM_RATES: Readonly<Record<string, BySize>> = {
+  "fill, transactions of 100 puts": [1, 1.2, 1],
+  "random get, 100 clients": [1.5, 1.5, 1],
+  "Kubernetes update": [1.2, 1.3, 1],
+  "watched put": [1.2, 1.6, 1],
+  "namespace list": [1.3, 2, 1],
+  "put with 5 ms syncs, 100 clients": [1.2],
+};
+const SNAPSHOT_TIME: BySize = [1.2, 1];
+const NO_WORSE: BySize = [1, 1, 1];
+
+/** The target of one figure, if it has one at this size. */
+export function targetOf(step: string, figure: string, size: Omit<Workload, "seconds">): Target | undefined {
+  const column = sizeColumn(size);
+  const ratio = column === undefined ? undefined : ratiosOf(step, figure)?.[column];
+  return ratio === undefined ? undefined : { bound: figure === "warmPerSecond" ? "at least" : "at most", ratio };
+}
+
+export function isMet({ bound, ratio }: Target, measured: number): boolean {
+  return bound === "at least" ? measured >= ratio : measured <= ratio;
+}
+
+function ratiosOf(step: string, figure: string): BySize | undefined {
+  if (figure === "warmPerSecond") return WARM_RATES[step];
+  if (figure === "seconds" && step === "snapshot") return SNAPSHOT_TIME;
+  return figure === "longestWaitMs" || figure === "diskMib" ? NO_WORSE : undefined;
+}
+
+function sizeColumn({ keys, valueBytes }: Omit<Workload, "seconds">): number | undefined {
+  if (valueBytes === 1024 && keys === 100_000) return 0;
+  if (valueBytes === 1024 && keys === 1_000_000) return 1;
+  return Math.round((keys * valueBytes) / 1e9) === 10 ? 2 : undefined;
+}

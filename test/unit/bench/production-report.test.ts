@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { STEPS } from "../../bench/production/steps.ts";
+import { summarizeFigure, type Sample } from "../../bench/production/summary.ts";
+import { resultTable } from "../../bench/production/table.ts";
+import { targetOf } from "../../bench/production/targets.ts";
+
+const SMALL = { keys: 100_000, valueBytes: 1024, seconds: 6 };
+const GET = "random get, 100 clients";
+
+function rounds(step: string, figure: string, byServer: Record<string, readonly number[]>): Sample[] {
+  return Object.entries(byServer).flatMap(([server, values]) =>
+    values.map((value, round) => ({ round, server, step, figures: { [figure]: value } })),
+  );
+}
+
+test("a ratio is the median of each round's ratio, not the ratio of the medians", () => {
+  const samples = rounds(GET, "p99Ms", { etcd: [10, 20, 40], Kvorum: [30, 10, 80] });
+  expect(summarizeFigure(samples, "p99Ms", "Kvorum", "etcd")).toEqual({ value: 30, ratio: 2 });
+});
+
+test("a baseline of zero gives no ratio", () => {
+  const samples = rounds(GET, "cpuMicros", { etcd: [0], Kvorum: [5] });
+  expect(summarizeFigure(samples, "cpuMicros", "Kvorum", "etcd")).toEqual({ value: 5, ratio: undefined });
+});
+
+test("the table marks a rate below its target and a time above its target", () => {
+  const samples = [
+    ...rounds(GET, "warmPerSecond", { etcd: [1000], A: [1500], B: [1400] }),
+    ...rounds("snapshot", "seconds", { etcd: [2], A: [2.5], B: [1] }),
+  ];
+  expect(resultTable(samples, ["etcd", "A", "B"], SMALL).split("\n")).toEqual([
+    "| Step | Figure | etcd | A | B | A ÷ etcd | B ÷ etcd | Target |",
+    "| --- | --- | --- | --- | --- | --- | --- | --- |",
+    `| ${GET} | per second, warm | 1,000 | 1,500 | 1,400 | 1.50 | 1.40 **missed** | at least 1.5 |`,
+    "| snapshot | time, s | 2 | 2.5 | 1 | 1.25 **missed** | 0.50 | at most 1.2 |",
+  ]);
+});
+
+test.each([
+  [100_000, 1024, [1, 1.5, 1.2, 1.2, 1.3, 1.2]],
+  [1_000_000, 1024, [1.2, 1.5, 1.3, 1.6, 2]],
+  [1_000_000, 10_240, [1, 1, 1, 1, 1]],
+  [2000, 1024, []],
+])("the steps have their targets for %i keys of %i bytes", (keys, valueBytes, expected) => {
+  const ratios = STEPS.flatMap(({ name }) => targetOf(name, "warmPerSecond", { keys, valueBytes })?.ratio ?? []);
+  expect(ratios).toEqual(expected);
+});
