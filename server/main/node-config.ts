@@ -1,12 +1,10 @@
 import type { Config } from "../config/config.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
-import { defaultValueCacheBytes, memoryLimits } from "../memory/limits.ts";
+import { defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { callersMs } from "./listeners/early-peers.ts";
 
-/** The log since the last snapshot may take this part, and so may what is kept of it for slow followers. */
-const LOG_SHARE = 1 / 16;
 /** Reading so many records takes a start more than a second. */
 const SAVED_INDEX_RECORDS = 200_000;
 const MEGABYTE = 1024 * 1024;
@@ -37,7 +35,7 @@ export function nodeConfig(config: Config): NodeConfig {
     callersMs: callersMs(config),
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
-    logBytes: memoryBytes * LOG_SHARE,
+    logBytes: maxLogBytes(memoryBytes, hasMemoryLimit()),
     quotaBytes: config.quotaBackendBytes,
     maxRequestBytes: config.maxRequestBytes,
     maxLearners: config.maxLearners,

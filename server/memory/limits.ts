@@ -1,4 +1,4 @@
-// The limits on the memory that a member holds for its clients. `response-budget` and `client-memory` enforce them.
+// The limits on a member's memory. `response-budget` and `client-memory` enforce those that concern clients.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -27,6 +27,14 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
 /** Returns how large the value cache may grow unless `--value-cache-bytes` is set. */
 export function defaultValueCacheBytes(memoryBytes: number, hasMemoryLimit: boolean): number {
   return Math.min(memoryBytes / 4, hasMemoryLimit ? Infinity : 512 * MIB);
+}
+
+/**
+ * Returns how much the Raft entries since the last snapshot may use, and also those that are kept for slow followers.
+ * A member without a limit shares its machine, so it keeps as much as it would with a limit of 512 MiB.
+ */
+export function maxLogBytes(memoryBytes: number, hasMemoryLimit: boolean): number {
+  return Math.min(memoryBytes / 16, hasMemoryLimit ? Infinity : 32 * MIB);
 }
 
 /** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { defaultValueCacheBytes, memoryLimits } from "../../../server/memory/limits.ts";
+import { defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../../../server/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 
@@ -25,4 +25,8 @@ test.each([
   [65_536, false, 512],
 ])("with %i MiB (a container limit: %s), the value cache may grow to %i MiB", (memory, hasLimit, cache) => {
   expect(defaultValueCacheBytes(memory * 2 ** 20, hasLimit)).toBe(cache * 2 ** 20);
+});
+
+test("the Raft log in memory grows with a container limit, but not with the size of the machine", () => {
+  expect([maxLogBytes(4096 * MIB, true), maxLogBytes(65_536 * MIB, false)]).toEqual([256 * MIB, 32 * MIB]);
 });
