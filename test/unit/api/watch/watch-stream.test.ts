@@ -46,7 +46,12 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     tallies,
     machine: {
       compatibility: COMPATIBILITIES["3.7"],
-      mvcc: { currentRevision: 2, revisionAt: () => ({ main: 1, sub: 0 }), record: () => BEFORE },
+      mvcc: {
+        currentRevision: 2,
+        revisionAt: () => ({ main: 1, sub: 0 }),
+        record: () => BEFORE,
+        noteLookups: () => undefined,
+      },
     },
     read: (work: Generator<unknown, unknown, undefined>) => {
       for (;;) {
