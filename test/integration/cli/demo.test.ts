@@ -31,7 +31,7 @@ test("a cluster in kind has a kubeconfig of its own, gets the image, serves the 
   expect(first).toContain(`helm got --kube-context=kind-kvorum-demo and ${cache}/kvorum/kind-kubeconfig`);
   expect(demo(cache, { kind: "echo kvorum-demo" })).toContain("$ kind export kubeconfig");
   expect(demo(cache, {}, "--down")).toContain("$ kind delete cluster --name=kvorum-demo");
-  expect(demo(cache, {}, "--down")).toContain("no cluster in kind");
+  expect(demo(cache, {}, "--down")).toContain("no kind cluster");
 });
 
 test("Docker's client without an engine is not enough", () => {
@@ -45,7 +45,7 @@ test("in a Kubernetes of one's own the demo's end takes neither operator nor def
     encoding: "utf8",
   });
   expect(stdout.match(/(?<=^\$ ).*/gm)).toEqual(["kubectl delete kvorum --all --namespace=kvorum-demo --timeout=5m"]);
-  expect(stderr).toContain("other namespaces have\netcdcluster.kvorum.io/production");
+  expect(stderr).toContain("other namespaces need them:\netcdcluster.kvorum.io/production");
 });
 
 test.each([
