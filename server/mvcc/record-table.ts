@@ -5,6 +5,7 @@ const [SUB, BUFFER, OFFSET, LENGTH, WIDTH] = [0, 1, 2, 3, 4];
 const FIRST_SLOTS = 64;
 /** A shard holds the records of this many bytes, so that growing one takes a few milliseconds at most. */
 const SHARD_BYTES = 4 * 1024 * 1024;
+const MAX_SHARDS = 1024;
 /** No record has this main revision. */
 const FREE = -1;
 
@@ -18,7 +19,8 @@ export class RecordTable {
 
   /** `expectedBytes` is the total size that the records are expected to reach. It only sets the number of shards. */
   constructor(expectedBytes: number) {
-    this.#shards = Array.from({ length: Math.max(1, Math.ceil(expectedBytes / SHARD_BYTES)) });
+    const length = Math.min(Math.max(1, Math.ceil(expectedBytes / SHARD_BYTES)), MAX_SHARDS);
+    this.#shards = Array.from({ length });
   }
 
   has(main: Revision, sub: number): boolean {

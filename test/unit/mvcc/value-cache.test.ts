@@ -111,3 +111,9 @@ test("revisions that differ only above 32 bits are told apart", () => {
   for (const [at, main] of mains.entries()) cache.set(main, 0, Uint8Array.of(at));
   expect([...mains, 2 ** 33 + 7].map((main) => cache.get(main, 0)?.[0])).toEqual([0, 1, 2, 3, undefined]);
 });
+
+test("a limit far beyond any memory costs nothing until reads use it", () => {
+  const cache = new ValueCache(2 ** 63);
+  cache.set(1, 0, Uint8Array.of(7));
+  expect(cache.get(1, 0)).toEqual(Uint8Array.of(7));
+});
