@@ -11,6 +11,7 @@ import { ceiling } from "./ceiling.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
 import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
 import { otherExperiments } from "./other-figures.ts";
+import { exitStatus } from "./production/command.ts";
 import { production } from "./production/production.ts";
 import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } from "./report.ts";
 
@@ -33,7 +34,7 @@ writes while members are killed. Results are written as JSON and markdown to --o
 Fails when a figure misses its floor beside etcd's (test/bench/floors.ts, test/bench/other-figures.ts).
 `;
 
-if (process.argv[2] === "production") process.exit(await production(process.argv.slice(3)));
+if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
 
 const { values } = parseArgs({
   options: {

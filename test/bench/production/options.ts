@@ -1,6 +1,8 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { serverBinary, SERVER_HELP, type ServerBinary } from "../../support/server-binary.ts";
+import { SERVER_HELP } from "../../support/server-binary.ts";
+import { positiveInteger } from "./command.ts";
+import { contender, type Contender } from "./contender.ts";
 import type { Workload } from "./driver.ts";
 import { STEPS, type Step } from "./steps.ts";
 
@@ -18,6 +20,7 @@ The steps, in order: ${STEPS.map(({ name }) => `\n  ${name}`).join("")}
   --flags=FLAGS     extra flags for that server, as in --flags="--backend-batch-limit=100 --backend-batch-interval=10ms"
   --also SERVER     one more column: a name or path as for --server, followed by its own flags. Repeatable. Examples:
                     --also ../before/dist/bin/etcd --also "kvorum --backend-batch-limit=100"
+  --memory-limit N  run each Kvorum member in a cgroup of N MiB, page cache included. Needs cgroup v1 and root
   --apart           run all steps on one server before the next starts, for stores that do not fit on the machine together
   --out FOLDER      where to write Markdown and JSON; "none" writes nothing (default test/bench/results, or none with --only)
 
@@ -33,6 +36,7 @@ const OPTIONS = {
   server: { type: "string", default: "kvorum" },
   flags: { type: "string", default: "" },
   also: { type: "string", multiple: true },
+  "memory-limit": { type: "string" },
   apart: { type: "boolean", default: false },
   out: { type: "string" },
   help: { type: "boolean", default: false },
@@ -41,18 +45,12 @@ const OPTIONS = {
 /** A transaction of 100 such values fits the default --max-request-bytes. */
 const MAX_VALUE_BYTES = 15_000;
 
-/** A server with its extra flags: one column of the report. */
-export interface Contender {
-  readonly label: string;
-  readonly binary: ServerBinary;
-  readonly flags: readonly string[];
-}
-
 export interface Options extends Workload {
   readonly rounds: number;
   readonly steps: readonly Step[];
   /** etcd comes first. */
   readonly contenders: readonly Contender[];
+  readonly memoryLimitMib: number | undefined;
   readonly isApart: boolean;
   readonly out: string | undefined;
 }
@@ -64,11 +62,9 @@ export function parseOptions(args: readonly string[]): Options {
     console.log(HELP);
     process.exit(0);
   }
-  const count = (name: "keys" | "value-bytes" | "seconds" | "rounds"): number => {
-    const value = Number(values[name]);
-    if (!Number.isSafeInteger(value) || value < 1) throw new Error(`--${name} must be a positive integer`);
-    return value;
-  };
+  const count = (name: "keys" | "value-bytes" | "seconds" | "rounds"): number => positiveInteger(name, values[name]);
+  const limit = values["memory-limit"];
+  const memoryLimitMib = limit === undefined ? undefined : positiveInteger("memory-limit", limit);
   if (count("value-bytes") > MAX_VALUE_BYTES) {
     throw new Error(`--value-bytes must be at most ${String(MAX_VALUE_BYTES)}, so that 100 puts fit in one request`);
   }
@@ -81,9 +77,10 @@ export function parseOptions(args: readonly string[]): Options {
     steps: matchingSteps(new RegExp(values.only ?? "")),
     contenders: [
       contender("etcd", "etcd-3.7"),
-      contender("Kvorum", `${values.server} ${values.flags}`),
-      ...(values.also ?? []).map((text, at) => contender(`Kvorum ${String(at + 2)}`, text)),
+      contender("Kvorum", `${values.server} ${values.flags}`, memoryLimitMib),
+      ...(values.also ?? []).map((text, at) => contender(`Kvorum ${String(at + 2)}`, text, memoryLimitMib)),
     ],
+    memoryLimitMib,
     isApart: values.apart,
     out: out === "none" ? undefined : out,
   };
@@ -93,11 +90,4 @@ function matchingSteps(pattern: RegExp): readonly Step[] {
   const matching = STEPS.filter(({ name }) => pattern.test(name));
   if (matching.length === 0) throw new Error("--only matches no step. --help lists the steps");
   return STEPS.filter((step) => matching.includes(step) || matching.some(({ needs }) => needs.includes(step.name)));
-}
-
-/** The name or path ends at the first flag, so a path may contain spaces. */
-function contender(label: string, text: string): Contender {
-  const [name = ""] = text.trim().split(/ +(?=--)/);
-  const flags = text.trim().slice(name.length).split(" ").filter(Boolean);
-  return { label, binary: serverBinary(name), flags };
 }

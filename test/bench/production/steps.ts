@@ -16,25 +16,32 @@ export interface Step {
   readonly run: Run;
 }
 
-const FILL = "fill, transactions of 100 puts";
+/** The names that targets or other steps refer to. */
+export const FILL = "fill, transactions of 100 puts";
+export const RANDOM_GET = "random get, 100 clients";
+export const UPDATE = "Kubernetes update";
+export const WATCHED_PUT = "watched put";
+export const LIST = "namespace list";
+export const SNAPSHOT = "snapshot";
+export const SLOW_PUT = "put with 5 ms syncs, 100 clients";
 const RESTART = "restart after kill -9";
 
 /** All steps in the order in which they run. */
 export const STEPS: readonly Step[] = [
   { name: FILL, needs: [], run: sequence(load("fill", 8), memory, disk, countKeys) },
-  onStore("random get, 100 clients", load("get", 100)),
+  onStore(RANDOM_GET, load("get", 100)),
   onStore("random get, one client", load("get", 1), memory),
-  onStore("Kubernetes update", load("update", 100)),
-  onStore("watched put", load("watched-put", 100)),
+  onStore(UPDATE, load("update", 100)),
+  onStore(WATCHED_PUT, load("watched-put", 100)),
   onStore("page of 500 keys", load("page", 1)),
-  onStore("namespace list", load("list", 1), memory),
+  onStore(LIST, load("list", 1), memory),
   onStore("compaction", maintenance("compact")),
-  onStore("snapshot", maintenance("snapshot")),
+  onStore(SNAPSHOT, maintenance("snapshot")),
   onStore("HashKV", maintenance("hash")),
   onStore("defragmentation", maintenance("defragment"), memory, disk),
   onStore(RESTART, restart, memory),
   { name: "random get after the restart", needs: [FILL, RESTART], run: sequence(load("get", 100), countKeys) },
-  { name: "put with 5 ms syncs, 100 clients", needs: [], hasSlowSyncs: true, run: load("put", 100) },
+  { name: SLOW_PUT, needs: [], hasSlowSyncs: true, run: load("put", 100) },
 ];
 
 function onStore(name: string, ...runs: readonly Run[]): Step {

@@ -1,4 +1,5 @@
 import type { Workload } from "./driver.ts";
+import { FILL, LIST, RANDOM_GET, SLOW_PUT, SNAPSHOT, UPDATE, WATCHED_PUT } from "./steps.ts";
 
 /** A bound for the ratio Kvorum ÷ etcd. */
 export interface Target {
@@ -10,12 +11,12 @@ export interface Target {
 type BySize = readonly [small: number, medium?: number, large?: number];
 
 const WARM_RATES: Readonly<Record<string, BySize>> = {
-  "fill, transactions of 100 puts": [1, 1.2, 1],
-  "random get, 100 clients": [1.5, 1.5, 1],
-  "Kubernetes update": [1.2, 1.3, 1],
-  "watched put": [1.2, 1.6, 1],
-  "namespace list": [1.3, 2, 1],
-  "put with 5 ms syncs, 100 clients": [1.2],
+  [FILL]: [1, 1.2, 1],
+  [RANDOM_GET]: [1.5, 1.5, 1],
+  [UPDATE]: [1.2, 1.3, 1],
+  [WATCHED_PUT]: [1.2, 1.6, 1],
+  [LIST]: [1.3, 2, 1],
+  [SLOW_PUT]: [1.2],
 };
 const SNAPSHOT_TIME: BySize = [1.2, 1];
 const NO_WORSE: BySize = [1, 1, 1];
@@ -33,7 +34,7 @@ export function isMet({ bound, ratio }: Target, measured: number): boolean {
 
 function ratiosOf(step: string, figure: string): BySize | undefined {
   if (figure === "warmPerSecond") return WARM_RATES[step];
-  if (figure === "seconds" && step === "snapshot") return SNAPSHOT_TIME;
+  if (figure === "seconds" && step === SNAPSHOT) return SNAPSHOT_TIME;
   return figure === "longestWaitMs" || figure === "diskMib" ? NO_WORSE : undefined;
 }
 

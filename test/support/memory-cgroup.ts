@@ -1,0 +1,74 @@
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+
+const MAX_REMOVAL_MS = 30_000;
+const REMOVAL_RETRY_MS = 20;
+
+/** The cgroups to remove if the run is interrupted. */
+const existing = new Set<MemoryCgroup>();
+process.on("exit", () => {
+  for (const cgroup of existing) cgroup[Symbol.dispose]();
+});
+
+/**
+ * A memory limit that the kernel enforces, as in a container. It includes the page cache. The cgroup is a child of this process's
+ * own, whose limits therefore still apply. It needs cgroup v1: in v2, a cgroup with processes cannot have children with limits.
+ */
+export class MemoryCgroup implements Disposable {
+  readonly #folder = join(ownCgroup(), `kvorum-${randomUUID()}`);
+
+  constructor(limitMib: number) {
+    try {
+      mkdirSync(this.#folder);
+    } catch (error) {
+      throw new Error("a memory limit needs the right to create a cgroup, which usually means root", { cause: error });
+    }
+    existing.add(this);
+    writeFileSync(join(this.#folder, "memory.limit_in_bytes"), String(limitMib * 1024 * 1024));
+    writeFileSync(join(this.#folder, "memory.swappiness"), "0");
+  }
+
+  /** Put before a command to run it under the limit, as in `ClusterOptions.wrapper`. The command keeps the spawned process ID. */
+  get wrapper(): readonly string[] {
+    return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', join(this.#folder, "cgroup.procs")];
+  }
+
+  /** Kills the processes that still run under the limit, and removes the cgroup. It blocks, so that an exit handler can call it. */
+  [Symbol.dispose](): void {
+    if (!existing.delete(this)) return;
+    const deadlineMs = performance.now() + MAX_REMOVAL_MS;
+    for (;;) {
+      try {
+        const pids = readFileSync(join(this.#folder, "cgroup.procs"), "utf8").split("\n").map(Number);
+        for (const pid of pids) if (pid > 0) process.kill(pid, "SIGKILL");
+        rmdirSync(this.#folder);
+        return;
+      } catch (error) {
+        const { code } = error as NodeJS.ErrnoException;
+        if ((code !== "EBUSY" && code !== "ESRCH") || performance.now() > deadlineMs) throw error;
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REMOVAL_RETRY_MS);
+      }
+    }
+  }
+}
+
+/** The folder of this process's memory cgroup. A container may have only a subtree of the hierarchy mounted. */
+function ownCgroup(): string {
+  const [, path] = /^\d+:memory:(.*)$/m.exec(aboutSelf("cgroup")) ?? [];
+  const mounts = aboutSelf("mountinfo").split("\n");
+  const [root, mountPoint] =
+    mounts
+      .find((line) => / - cgroup .*\bmemory\b/.test(line))
+      ?.split(" ")
+      .slice(3) ?? [];
+  if (path === undefined || root === undefined || mountPoint === undefined) {
+    throw new Error("a memory limit needs the memory controller of cgroup v1, which this machine does not have");
+  }
+  return join(mountPoint, relative(root, path));
+}
+
+function aboutSelf(file: string): string {
+  const path = join("/proc/self", file);
+  return existsSync(path) ? readFileSync(path, "utf8") : "";
+}
