@@ -30,9 +30,14 @@ export class MajorMarking {
 
   #hear(entries: readonly PerformanceEntry[]): void {
     for (const entry of entries) {
-      const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail;
+      const kind = gcKind(entry);
       if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#isUnderWay = true;
       else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#isUnderWay = false;
     }
   }
+}
+
+/** The kind of collection that a "gc" entry reports: one of Node's `NODE_PERFORMANCE_GC_*` constants. */
+export function gcKind(entry: PerformanceEntry): number {
+  return (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail.kind;
 }

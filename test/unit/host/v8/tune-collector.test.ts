@@ -29,3 +29,7 @@ test.each([
 ])("a heap of $heap MiB with $buffers MiB of buffers is collected after $between MiB", ({ heap, buffers, between }) => {
   expect((heap * growingPercent(heap * 2 ** 20, buffers * 2 ** 20)) / 100).toBe(between);
 });
+
+test("a bulk load may allocate more between two collections", () => {
+  expect(growingPercent(20 * 2 ** 20, 10 * 2 ** 20, 32 * 2 ** 20)).toBe(240);
+});
