@@ -29,11 +29,16 @@ export const SEGMENT_BYTES = 64 * 1000 * 1000;
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
- * In a segment that was not preallocated, blocks are allocated this far ahead whenever less than a quarter of that
- * remains. A sync into new blocks must also write metadata, and takes several times as long.
+ * A small sync into new blocks takes several times as long as one into allocated blocks, because it must also write
+ * metadata. The log therefore writes zeros ahead of itself, unless its batches average this size or more. Large batches
+ * would write every block twice for little gain.
  */
-const FILL_BYTES = 256 * 1024;
-const FILL_MARGIN_BYTES = FILL_BYTES / 4;
+const LARGE_BATCH_BYTES = 32 * 1024;
+/** The weight of the latest batch in that average. */
+const LATEST_BATCH_WEIGHT = 1 / 8;
+/** In a segment that was not preallocated, each allocation costs a sync. It therefore covers many batches. */
+const FILL_BATCHES = 64;
+const MIN_FILL_BYTES = 256 * 1024;
 
 /** How many bytes of a segment are copied at a time. */
 const COPY_STEP_BYTES = 1024 * 1024;
@@ -106,6 +111,7 @@ export class Wal {
   #offset: number;
   /** The offset up to which the segment's blocks are allocated. */
   #filledEnd = 0;
+  #averageBatchBytes = 0;
   /** Whether data may have been written since the last sync. */
   #hasUnsynced = true;
   #hardState: HardState;
@@ -284,14 +290,16 @@ export class Wal {
     }
     for (const { resolve } of batch) resolve();
     if (isFull) return this.#cut();
+    if (isSynced) this.#averageBatchBytes += (bytes.length - this.#averageBatchBytes) * LATEST_BATCH_WEIGHT;
+    if (this.#averageBatchBytes >= LARGE_BATCH_BYTES) return;
     if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
-    // Large batches skip the allocation, which would write their blocks twice for little gain.
-    if (this.#filledEnd - this.#offset < FILL_MARGIN_BYTES && bytes.length < FILL_MARGIN_BYTES) await this.#fill();
+    if (this.#filledEnd - this.#offset < LARGE_BATCH_BYTES) await this.#fill();
   }
 
   async #fill(): Promise<void> {
     const from = Math.max(this.#filledEnd, this.#offset);
-    this.#filledEnd = Math.min(from + FILL_BYTES, this.#segmentBytes);
+    const bytes = Math.max(MIN_FILL_BYTES, Math.ceil(this.#averageBatchBytes) * FILL_BATCHES);
+    this.#filledEnd = Math.min(from + bytes, this.#segmentBytes);
     if (this.#filledEnd > from) await this.#file.fillHole(from, this.#filledEnd - from);
   }
 

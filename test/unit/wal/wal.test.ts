@@ -100,6 +100,18 @@ test("a lone append that wants a sync costs one write and one sync", async () =>
   expect(Object.fromEntries(counts)).toEqual({ write: 2, datasync: 1, fillHole: 1 });
 });
 
+test.each([
+  { entryBytes: 20_000, maxFills: 4 },
+  { entryBytes: 100_000, maxFills: 1 },
+])("100 syncs of $entryBytes bytes allocate blocks at most $maxFills times", async ({ entryBytes, maxFills }) => {
+  const disk = await newDisk();
+  const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 12_000_000 });
+  const counts = counted(disk);
+  for (let index = 1; index <= 100; index++) await wal.append({ entries: [entry(index, entryBytes)], sync: true });
+  expect(counts.get("fillHole")).toBeLessThanOrEqual(maxFills);
+  expect(counts.has("allocate")).toBe(false);
+});
+
 test("all that arrives during a sync shares the next one, in order", async () => {
   const { disk, wal } = await newWal(1_000_000);
   const counts = counted(disk);
