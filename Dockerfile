@@ -4,15 +4,17 @@ ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
 # Where the image's Node.js comes from, if BASE is not to be had for its architecture.
 ARG RUNTIME_BASE=${BASE}
 
-# What runs needs. It is the same for every architecture, and so is what is built: neither is made under emulation.
+# The production packages. Only the CRC binary depends on the architecture, and nothing is installed or built under emulation.
 # Only the bytecode of a start is the build machine's: members on another architecture pass it over, and start a little later.
 # A registry of your own, with its credentials: --secret id=npmrc,src=$HOME/.npmrc; its authority: --secret id=ca,src=FILE
 FROM --platform=${BUILDPLATFORM} ${BASE} AS production
 WORKDIR /kvorum
 COPY package.json package-lock.json ./
 COPY tools/node/package.json tools/node/
+ARG TARGETPLATFORM
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
-    npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund --no-update-notifier \
+    case "$TARGETPLATFORM" in linux/amd64*) cpu=x64 ;; linux/arm64*) cpu=arm64 ;; *) cpu=$(node -p process.arch) ;; esac && \
+    npm ci --omit=dev --cpu="$cpu" --ignore-scripts --no-audit --no-fund --no-update-notifier \
     --prefer-offline --cache=/var/cache/npm --userconfig=/run/secrets/npmrc && \
     find node_modules -path '*/@types' -prune -o \
     -type f \( -name '*.d.ts' -o -name '*.d.mts' -o -name '*.d.cts' -o -name '*.map' \) -exec rm {} + && \

@@ -15,13 +15,16 @@ interface LockEntry {
   readonly link?: true;
 }
 
-/** The packages that `npm ci --omit=dev --omit=optional` installs, from the text of package-lock.json. */
+/** The optional packages that hold a binary for one of the image's platforms. */
+const IMAGE_BINARY = /-linux-(?:x64|arm64)-gnu$/;
+
+/** The packages that `npm ci --omit=dev` installs in the image of any architecture, from the text of package-lock.json. */
 export function productionPackages(lockFile: string): readonly LockedPackage[] {
   const { packages } = JSON.parse(lockFile) as { readonly packages: Readonly<Record<string, LockEntry>> };
   return Object.entries(packages)
     .filter(
       ([path, { dev, optional, devOptional, link }]) =>
-        path !== "" && (dev ?? optional ?? devOptional ?? link) === undefined,
+        path !== "" && (dev ?? devOptional ?? link) === undefined && (!optional || IMAGE_BINARY.test(path)),
     )
     .map(([path, { name = path.split("node_modules/").at(-1) ?? "", version }]) => ({ path, name, version }));
 }

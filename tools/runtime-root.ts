@@ -23,6 +23,11 @@ const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", "/etc
 
 // Its libraries are loaded then, too.
 createRequire(import.meta.url)("leveldown");
+try {
+  createRequire(import.meta.url)("@node-rs/crc32");
+} catch {
+  console.warn("@node-rs/crc32 has no binary for this platform, so members will compute checksums in JavaScript");
+}
 const { sharedObjects } = process.report.getReport() as unknown as { readonly sharedObjects: readonly string[] };
 const modules = join(repositoryRoot, "node_modules/");
 // Node itself stands among them without a path, and so does what the kernel brings.

@@ -4,11 +4,26 @@ const POLYNOMIAL = 0x82f63b78;
 /** Eight tables of 256: table k advances a byte's contribution by k more bytes ("slicing by 8"). */
 const TABLES = makeTables();
 
+/** Below this length, a call into native code costs more than it saves. */
+const MIN_NATIVE_BYTES = 400;
+
+/** An implementation of the same checksum, continued from `previous`. */
+export type NativeCrc32c = (bytes: Uint8Array, previous: number) => number;
+
+let native: NativeCrc32c | undefined;
+
+/** Makes `crc32c` pass long inputs to a faster implementation. No result changes, so its callers stay pure. */
+export function accelerateCrc32c(implementation: NativeCrc32c | undefined): void {
+  native = implementation;
+}
+
 /**
  * CRC-32C (Castagnoli) of `bytes[from, to)`, continued from `previous`; 0 starts afresh.
  * Feeding parts one after the other gives the checksum of the whole. The result is an unsigned 32-bit number.
  */
 export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.length): number {
+  if (native && to - from >= MIN_NATIVE_BYTES)
+    return native(to - from === bytes.length ? bytes : bytes.subarray(from, to), previous);
   const t = TABLES;
   let crc = ~previous;
   let i = from;

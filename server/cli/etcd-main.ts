@@ -1,3 +1,4 @@
+import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
 
 void main(process.argv.slice(2));
@@ -15,6 +16,7 @@ async function main(args: readonly string[]): Promise<void> {
     await grpcProxyMain(rest);
   } else {
     const { etcdMain } = await import("./etcd.ts");
+    useNativeCrc32c();
     tuneCollector();
     await etcdMain(args);
   }

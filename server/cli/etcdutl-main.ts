@@ -1,5 +1,7 @@
+import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
 import { etcdutlMain } from "./etcdutl.ts";
 
+useNativeCrc32c();
 tuneCollector();
 void etcdutlMain(process.argv.slice(2));

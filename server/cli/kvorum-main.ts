@@ -1,3 +1,4 @@
+import { useNativeCrc32c } from "../host/native-crc32c.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
 
 void main();
@@ -10,6 +11,7 @@ async function main(): Promise<void> {
     await (command === "etcd" ? import("./etcd-main.ts") : import("./etcdutl-main.ts"));
   } else {
     const { kvorumMain } = await import("./kvorum.ts");
+    useNativeCrc32c();
     tuneCollector();
     await kvorumMain(process.argv.slice(2));
   }

@@ -34,7 +34,11 @@ export function writeImageContext(): string {
 /** An installed package bundles exactly what it needs. A checkout's node_modules also holds the development tools. */
 function packageFolders(): readonly string[] {
   const lock = join(repositoryRoot, "package-lock.json");
-  return existsSync(lock) ? productionPackages(readFileSync(lock, "utf8")).map(({ path }) => path) : ["node_modules"];
+  if (!existsSync(lock)) return ["node_modules"];
+  // npm has installed the optional binaries of this platform only.
+  return productionPackages(readFileSync(lock, "utf8"))
+    .map(({ path }) => path)
+    .filter((path) => existsSync(join(repositoryRoot, path)));
 }
 
 function isNeeded(path: string): boolean {

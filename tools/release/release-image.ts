@@ -13,8 +13,8 @@ import type { Release } from "./release.ts";
 /** In place of a base image's name: one that is made here of Debian's packages and npm's Node. */
 export const LOCAL_BASE = "local";
 const EMULATORS = { amd64: "qemu-x86_64", arm64: "qemu-aarch64" } as const satisfies Record<Architecture, string>;
-/** Runs in an image: loads its only native module, and tells what it runs on. */
-const PROBE = `require("leveldown");
+/** Runs in an image: loads its native modules, and tells what it runs on. */
+const PROBE = `require("leveldown"); require("@node-rs/crc32");
 JSON.stringify({ arch: process.arch, node: process.versions.node, glibc: process.report.getReport().header.glibcVersionRuntime })`;
 
 /** The versions that the image of one architecture has reported. */
