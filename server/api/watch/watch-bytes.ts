@@ -11,9 +11,14 @@ const knownBytes = new WeakMap<readonly Event[], number>();
 export function bytesIn(events: readonly Event[]): number {
   const known = events.length < REMEMBERED_FROM ? undefined : knownBytes.get(events);
   if (known !== undefined) return known;
-  const bytes = events.reduce((sum, { kv, prevKv }) => sum + recordBytes(kv) + recordBytes(prevKv) + 64, 0);
+  const bytes = events.reduce((sum, event) => sum + eventBytes(event), 0);
   if (events.length >= REMEMBERED_FROM) knownBytes.set(events, bytes);
   return bytes;
+}
+
+/** The same for one event. */
+export function eventBytes({ kv, prevKv }: Event): number {
+  return recordBytes(kv) + recordBytes(prevKv) + 64;
 }
 
 function recordBytes(kv: KeyValue | undefined): number {

@@ -11,8 +11,6 @@ import { withPreviousValues } from "./watch-previous.ts";
 
 /** Bytes of several revisions that go into one response. Many clients take no message above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
-/** Revisions whose previous values are fetched at a time: each may be as large as a request. */
-const REVISIONS_COMPLETED = 8;
 
 /** Events that a stream answers for while it waits for room. Many streams may wait with the same ones, which count once. */
 const counted = new WeakSet<Event>();
@@ -95,16 +93,17 @@ export class WatchSender {
       [events, bytes] = [[], 0];
       return part.events.length > 0 ? this.#sendParts(part, form) : undefined;
     };
-    for (const group of byRevision(response.events, REVISIONS_COMPLETED)) {
-      let completed = await withPreviousValues(node, group, (more) => this.#takeRoom(more));
+    for (let from = 0; from < response.events.length;) {
+      let completed = await withPreviousValues(node, response.events, (more) => this.#takeRoom(more), from);
       while (typeof completed === "number") {
         // Streams that held something while they wait could wait for each other.
         await flush();
         await this.#waitForRoom(completed, response);
         if (this.#isOver) return;
-        completed = await withPreviousValues(node, group, () => true);
+        completed = await withPreviousValues(node, response.events, () => true, from);
       }
-      for (const revision of byRevision(completed, 1)) {
+      from += completed.length;
+      for (const revision of byRevision(completed)) {
         const more = bytesIn(revision);
         if (bytes + more > MAX_MERGED_BYTES) await flush();
         for (const event of revision) events.push(event);
@@ -168,15 +167,11 @@ export class WatchSender {
   }
 }
 
-/** Consecutive events of so many revisions at a time; none is torn apart. */
-function* byRevision(events: readonly Event[], revisions: number): Generator<Event[]> {
-  let from = 0;
-  let count = 0;
-  for (let at = 1; at <= events.length; at++) {
-    const isNext = events[at]?.kv?.modRevision !== events[at - 1]?.kv?.modRevision;
-    if (isNext) count++;
-    if (at < events.length && (!isNext || count < revisions)) continue;
+/** The events of one revision at a time. */
+function* byRevision(events: readonly Event[]): Generator<Event[]> {
+  for (let from = 0, at = 1; at <= events.length; at++) {
+    if (at < events.length && events[at]?.kv?.modRevision === events[from]?.kv?.modRevision) continue;
     yield events.slice(from, at);
-    [from, count] = [at, 0];
+    from = at;
   }
 }

@@ -48,7 +48,8 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: {
         currentRevision: 2,
-        revisionAt: () => ({ main: 1, sub: 0 }),
+        revisionAt: () => ({ main: 1, sub: 0, rowBytes: BEFORE.length }),
+        peek: () => BEFORE,
         record: () => BEFORE,
         noteLookups: () => undefined,
       },
