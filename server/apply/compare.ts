@@ -56,7 +56,7 @@ function visitOne({ index }: RangeView, { from }: KeyRange, visit: (history: Key
 }
 
 /** The others the index knows. */
-function needsRecords({ target }: Compare): boolean {
+export function needsRecords({ target }: Compare): boolean {
   return target === CompareTarget.VALUE || target === CompareTarget.LEASE;
 }
 

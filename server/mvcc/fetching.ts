@@ -10,6 +10,9 @@ import type { RevisionKey } from "../backend/revision.ts";
 export type Fetching<T> = Generator<Needs, T, readonly Uint8Array[] | undefined>;
 export type Needs = readonly RevisionKey[] | number | undefined;
 
+/** A revision from the key index also knows the size of its row. */
+export type SizedRevision = RevisionKey & { readonly rowBytes?: number };
+
 /** The records that memory holds. */
 export interface RecordCache {
   record(revision: RevisionKey): Uint8Array | undefined;
@@ -76,7 +79,7 @@ export function* batchesOf(
   }
 }
 
-function batchEnd(revisions: readonly (RevisionKey & { readonly rowBytes?: number })[], from: number): number {
+function batchEnd(revisions: readonly SizedRevision[], from: number): number {
   const last = Math.min(revisions.length, from + BATCH);
   let to = from;
   for (let bytes = 0; to < last && bytes < BATCH_BYTES; to++) bytes += revisions[to]?.rowBytes ?? 0;
@@ -95,9 +98,12 @@ function* batchOf(
 ): Fetching<readonly Uint8Array[]> {
   const isLarge = isLargeRead(revisions);
   const records = revisions.map((revision) => (isLarge ? cache.peek(revision) : cache.record(revision)));
+  if (isComplete(records)) {
+    cache.noteLookups(records.length, 0);
+    return records;
+  }
   const missing = revisions.filter((_, at) => records[at] === undefined);
   cache.noteLookups(revisions.length - missing.length, missing.length);
-  if (isComplete(records)) return records;
   const fetched = must(yield missing, "the requested records are returned");
   remember(cache, missing, fetched, allowance);
   let next = 0;
@@ -105,7 +111,7 @@ function* batchOf(
 }
 
 /** Versions from the index know the length of their records. */
-function isLargeRead(revisions: readonly (RevisionKey & { readonly rowBytes?: number })[]): boolean {
+function isLargeRead(revisions: readonly SizedRevision[]): boolean {
   if (revisions.length < 2 || revisions.length >= MANY) return revisions.length >= MANY;
   return revisions.reduce((sum, { rowBytes = 0 }) => sum + rowBytes, 0) >= MUCH_BYTES;
 }

@@ -1,6 +1,8 @@
 import { EntryFailure } from "../apply/entry-failure.ts";
 import type { ConfOutcome, Fact, Outcome } from "../apply/outcome.ts";
 import type { Fetching, Needs } from "../mvcc/fetching.ts";
+import type { RevisionKey } from "../backend/revision.ts";
+import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Fifo } from "../base/fifo.ts";
 import type { Index } from "../base/ids.ts";
@@ -18,6 +20,7 @@ import { APPLY_SLICE_MS } from "../scheduling/limits.ts";
 import { TimeSlice } from "../scheduling/time-slice.ts";
 import type { Proposals } from "./proposals.ts";
 import type { Replica } from "../volume/replica.ts";
+import { Prefetcher } from "./store/prefetcher.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";
 import type { StoreReader } from "./store/store-reader.ts";
 
@@ -69,6 +72,7 @@ export class ApplyQueue {
   readonly #batchSlice: TimeSlice;
   /** For the work within one large entry. */
   readonly #entrySlice: TimeSlice;
+  readonly #prefetcher: Prefetcher;
   #isRunning = false;
   #isPaused = false;
   #idleWaiters: (() => void)[] = [];
@@ -76,6 +80,7 @@ export class ApplyQueue {
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
     this.#tallies = options.tallies ?? new NodeTallies();
+    this.#prefetcher = new Prefetcher(options.replica, options.reader);
     this.#batchSlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
     this.#entrySlice = new TimeSlice(options.clock, APPLY_SLICE_MS);
   }
@@ -173,12 +178,11 @@ export class ApplyQueue {
 
   /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
   async #goOn(work: Work, applying: Fetching<Outcome>, first: IteratorResult<Needs, Outcome>): Promise<void> {
-    const { reader } = this.#options;
     this.#entrySlice.start();
     let step = first;
     while (!step.done) {
       // Responses are built later, so applying never waits for the response memory budget.
-      const records = typeof step.value === "object" ? await reader.fetch(step.value) : undefined;
+      const records = typeof step.value === "object" ? await this.#fetch(work, step.value) : undefined;
       if (!records && this.#entrySlice.isOver) await this.#entrySlice.next();
       try {
         step = applying.next(records);
@@ -187,6 +191,15 @@ export class ApplyQueue {
       }
     }
     await this.#finish(work, step.value);
+  }
+
+  async #fetch({ entry }: Work, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
+    const { entries } = must(this.#batches.peek(), "the entry belongs to the first batch");
+    const [records] = await Promise.all([
+      this.#options.reader.fetch(revisions),
+      this.#prefetcher.after(entry.index, entries),
+    ]);
+    return records;
   }
 
   /** Handles an entry that a bug keeps from applying. Later entries wait until the members agree to skip it. */

@@ -1,14 +1,12 @@
 import { must } from "../../base/assert.ts";
-import { rowKey, type RevisionKey } from "../../backend/revision.ts";
+import { rowKey } from "../../backend/revision.ts";
 import type { Store } from "../../backend/store.ts";
+import type { SizedRevision } from "../../mvcc/fetching.ts";
 import type { LoopClock } from "../../ports/clock.ts";
 
 /** A lookup takes no further reads once it has this many records or bytes. Its reads all resume in one iteration. */
 const MAX_LOOKUP_RECORDS = 64;
 const MAX_LOOKUP_BYTES = 256 * 1024;
-
-/** A revision from the key index also knows the size of its row. */
-type Wanted = RevisionKey & { readonly rowBytes?: number };
 
 interface Lookup {
   readonly store: Store;
@@ -31,7 +29,7 @@ export class RecordFetcher {
   }
 
   /** Resolves with the records in the order of `revisions`. They must exist, because the key index names them. */
-  async fetch(revisions: readonly Wanted[], store: Store): Promise<readonly Uint8Array[]> {
+  async fetch(revisions: readonly SizedRevision[], store: Store): Promise<readonly Uint8Array[]> {
     if (this.#open?.store !== store) this.#send();
     const lookup = (this.#open ??= this.#begin(store));
     const from = lookup.keys.length;

@@ -147,6 +147,27 @@ describe("the apply queue", () => {
     expect(source.range({ key: bytes("won") }).count).toBe(1n);
   });
 
+  test("fetches the compared values of later entries at the same time, and each compare sees the latest write", async () => {
+    const before = new TestMachine();
+    const keys = ["a", "b", "c", "d"];
+    for (const key of keys) before.put(key, "old");
+    start(before.restarted());
+    fetching = Promise.withResolvers();
+    const swaps = [...keys, "b"].map(bytes).map((key, at) => {
+      const compare = [
+        { key, target: CompareTarget.VALUE, targetUnion: { case: "value" as const, value: bytes("old") } },
+      ];
+      const success = [{ request: { case: "requestPut" as const, value: { key, value: bytes("new") } } }];
+      return entry(5 + at, { header: { ID: 7n }, txn: { compare, success } });
+    });
+    queue.push({ entries: swaps, done: () => {} });
+    expect(happened).toEqual(["fetch 1", "fetch 4"]);
+    fetching.resolve(undefined);
+    await settle();
+    expect(happened).toEqual(["fetch 1", "fetch 4", "batch"]);
+    expect(settled.map(([, { changes }]) => changes.length)).toEqual([1, 1, 1, 1, 0]);
+  });
+
   test("waits at an entry that cannot be worked out, and passes it over once that is agreed on", async () => {
     judged = Promise.withResolvers();
     const broken: Entry = { ...entry(2), data: Uint8Array.of(0xff) };

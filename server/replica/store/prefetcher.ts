@@ -1,0 +1,55 @@
+import { upcomingReads } from "../../apply/upcoming-reads.ts";
+import { must } from "../../base/assert.ts";
+import type { Index } from "../../base/ids.ts";
+import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
+import { decodeHotEntry } from "../../proto/entry-codec.ts";
+import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import type { Replica } from "../../volume/replica.ts";
+import type { StoreReader } from "./store-reader.ts";
+
+/** Looking ahead decodes an entry a second time, so it covers a limited number of small entries. */
+const MAX_ENTRIES = 64;
+const MAX_ENTRY_BYTES = 16_000;
+const MAX_DECODED_BYTES = 128 * 1024;
+
+/**
+ * While one entry waits for a stored record, loads the records of the entries behind it into the value cache. Entries
+ * are applied one at a time, so each would otherwise make its own trip to the thread pool.
+ */
+export class Prefetcher {
+  readonly #replica: Replica;
+  readonly #reader: StoreReader;
+  /** No entry is examined twice. */
+  #examined: Index = 0;
+
+  constructor(replica: Replica, reader: StoreReader) {
+    this.#replica = replica;
+    this.#reader = reader;
+  }
+
+  /**
+   * Loads the records for the consecutive `entries` after the one at `index`. Nothing may be applied until it resolves.
+   * The records are then still the newest of their keys, so no compaction deletes them.
+   */
+  async after(index: Index, entries: readonly Entry[]): Promise<void> {
+    const { mvcc } = this.#replica.machine;
+    const first = must(entries[0]).index;
+    const ahead = entries.slice(Math.max(index, this.#examined) + 1 - first, index + 1 + MAX_ENTRIES - first);
+    const versions = upcomingReads(mvcc, this.#requests(ahead));
+    if (versions.length === 0) return;
+    const records = await this.#reader.fetch(versions);
+    for (const [at, version] of versions.entries()) mvcc.remember(version, must(records[at]));
+  }
+
+  *#requests(entries: readonly Entry[]): Generator<InternalRaftRequest> {
+    let bytes = 0;
+    for (const { index, type, data } of entries) {
+      if (bytes > MAX_DECODED_BYTES) return;
+      this.#examined = index;
+      if (type !== EntryType.Normal || !data || data.length > MAX_ENTRY_BYTES) continue;
+      bytes += data.length;
+      const request = decodeHotEntry(data);
+      if (request) yield request;
+    }
+  }
+}
