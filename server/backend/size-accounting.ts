@@ -30,6 +30,11 @@ export class SizeAccounting {
     return this.#rows;
   }
 
+  /** The bytes of those rows' keys and values. */
+  get bytes(): number {
+    return this.#rowBytes - this.#rows * ROW_OVERHEAD;
+  }
+
   /** Also those that are gone. */
   get addedRows(): number {
     return this.#addedRows;

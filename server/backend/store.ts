@@ -20,8 +20,8 @@ export interface StoreRange {
 export interface StoreScan {
   /** The next rows, about `byteLimit` bytes of them; an empty slice means the range has ended. */
   next(byteLimit: number): Promise<readonly StoreRow[]>;
-  /** Goes back to the first row of the same view. */
-  rewind(): void;
+  /** Continues in the same view at a key of the range, or at its first row. */
+  rewind(from?: Uint8Array): void;
   close(): Promise<void>;
 }
 

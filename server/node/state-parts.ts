@@ -93,7 +93,7 @@ export function makeStateParts(
       onFailure,
       leastRecords: config.savedIndexRecords,
     }),
-    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, clock, logger, tallies }),
+    snapshots: new SnapshotSource({ replica, flusher, views, workQueue, logger, tallies }),
     installer: new SnapshotInstaller({
       disk,
       folder,

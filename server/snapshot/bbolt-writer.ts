@@ -25,6 +25,8 @@ export type PageRoom = (bytes: number) => Uint8Array;
 export interface DatabaseLayout {
   readonly root: number;
   readonly pages: number;
+  /** A leaf of the bucket `key` takes rows until it has at least this size. */
+  readonly minRecordLeafBytes?: number;
 }
 
 /**
@@ -37,6 +39,7 @@ export class BboltWriter {
   readonly #room: PageRoom | undefined;
   readonly #root: TreeBuilder;
   #bucket: { readonly name: string; readonly tree: TreeBuilder } | undefined;
+  #rootPage: PageDraft | undefined;
   #nextPage = FIRST_PAGE;
 
   /** Without room the pages are only counted. */
@@ -46,10 +49,10 @@ export class BboltWriter {
   }
 
   /** Begins the next bucket. Names must ascend; a bucket without rows is written too. */
-  beginBucket(name: string): void {
+  beginBucket(name: string, minLeafBytes = 0): void {
     assert(this.#bucket === undefined || this.#bucket.name < name, "buckets come in the order of their names");
     this.#endBucket();
-    this.#bucket = { name, tree: new TreeBuilder(this.#place) };
+    this.#bucket = { name, tree: new TreeBuilder(this.#place, minLeafBytes) };
   }
 
   /** The next row of the bucket. Keys must ascend; the arrays must not be changed afterwards. */
@@ -58,11 +61,29 @@ export class BboltWriter {
     must(this.#bucket, "a bucket was begun").tree.add({ key, value, flags: 0, child: 0 });
   }
 
-  /** Ends the last bucket and the tree of buckets. */
+  /** Ends a database without unused pages. */
   finish(): DatabaseLayout {
+    this.endBuckets();
+    const root = this.#nextPage;
+    return { root, pages: this.placeRoot(root) };
+  }
+
+  /** The first unused page ID. */
+  get nextPage(): number {
+    return this.#nextPage;
+  }
+
+  /** Writes every remaining page except the root. */
+  endBuckets(): void {
     this.#endBucket();
-    const root = this.#place(this.#root.finish());
-    return { root, pages: this.#nextPage };
+    this.#rootPage = this.#root.finish();
+  }
+
+  /** Writes the root as the last page, and returns the number of pages. The caller fills any gap before `id`. */
+  placeRoot(id: number): number {
+    this.#nextPage = id;
+    this.#place(must(this.#rootPage, "the buckets have ended"));
+    return this.#nextPage;
   }
 
   #endBucket(): void {
@@ -114,10 +135,10 @@ class PageDraft {
   }
 
   /** Whether one more element belongs here. A branch takes two in any case. */
-  hasRoomFor(element: Element): boolean {
+  hasRoomFor(element: Element, minBytes: number): boolean {
     const { length } = this.elements;
     if (length < (this.flags === PageFlag.Branch ? 2 : 1)) return true;
-    return length < MAX_ELEMENTS && this.bytes + elementBytes(element) <= PAGE_BYTES;
+    return length < MAX_ELEMENTS && (this.bytes < minBytes || this.bytes + elementBytes(element) <= PAGE_BYTES);
   }
 
   add(element: Element): void {
@@ -146,9 +167,11 @@ interface Level {
 /** Builds one tree from its rows; `place` writes a page and returns its id. */
 class TreeBuilder {
   readonly #place: (page: PageDraft) => number;
+  readonly #minLeafBytes: number;
   readonly #levels: Level[] = [{ current: new PageDraft(PageFlag.Leaf), full: undefined }];
 
-  constructor(place: (page: PageDraft) => number) {
+  constructor(place: (page: PageDraft) => number, minLeafBytes = 0) {
+    this.#minLeafBytes = minLeafBytes;
     this.#place = place;
   }
 
@@ -158,7 +181,7 @@ class TreeBuilder {
 
   #addAt(depth: number, element: Element): void {
     const level = (this.#levels[depth] ??= { current: new PageDraft(PageFlag.Branch), full: undefined });
-    if (!level.current.hasRoomFor(element)) {
+    if (!level.current.hasRoomFor(element, depth === 0 ? this.#minLeafBytes : 0)) {
       if (level.full) this.#placeAt(depth, level.full);
       level.full = level.current;
       level.current = new PageDraft(level.full.flags);
@@ -204,8 +227,8 @@ function encodePage(page: PageDraft, id: number, bytes: Uint8Array): void {
   const overflow = id === 0 ? 0 : bytes.length / PAGE_BYTES - 1;
   writePageHeader(view, 0, { id, flags: page.flags, count: page.elements.length, overflow });
   let data = PAGE_HEADER_BYTES + page.elements.length * ELEMENT_BYTES;
-  for (const [i, { key, value, flags, child }] of page.elements.entries()) {
-    const at = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
+  let at = PAGE_HEADER_BYTES;
+  for (const { key, value, flags, child } of page.elements) {
     if (page.flags === PageFlag.Leaf) {
       view.setUint32(at, flags, true);
       view.setUint32(at + 4, data - at, true);
@@ -219,6 +242,7 @@ function encodePage(page: PageDraft, id: number, bytes: Uint8Array): void {
     bytes.set(key, data);
     bytes.set(value, data + key.length);
     data += key.length + value.length;
+    at += ELEMENT_BYTES;
   }
   bytes.fill(0, data);
 }

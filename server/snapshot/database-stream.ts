@@ -1,6 +1,7 @@
 import { assert } from "../base/assert.ts";
 import { PAGE_BYTES } from "./bbolt-format.ts";
 import { BboltWriter, encodeMetas, type DatabaseLayout } from "./bbolt-writer.ts";
+import { LayoutOverflowError } from "./reserved-layout.ts";
 import type { SnapshotRow } from "./snapshot-file.ts";
 
 /** Pages are handed on when there are about so many bytes of them; one with a large value may be larger. */
@@ -14,9 +15,11 @@ export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
  * are in it, also those without rows. Memory is bounded by one slice and a few pages, here and in `databasePieces`.
  */
 export async function layOutDatabase(buckets: readonly string[], slices: RowSlices): Promise<DatabaseLayout> {
-  const rows = new RowSequence(buckets, new BboltWriter());
+  const writer = new BboltWriter();
+  const rows = new RowSequence(buckets, writer);
   for await (const slice of slices) rows.add(slice);
-  return rows.finish();
+  rows.finish();
+  return writer.finish();
 }
 
 /** Bytes of a whole database. */
@@ -24,7 +27,10 @@ export function databaseBytes({ pages }: DatabaseLayout): number {
   return pages * PAGE_BYTES;
 }
 
-/** The second pass over the same rows: the database from its start, in pieces that are valid until the next is asked for. */
+/**
+ * Yields the database from its start, in pieces that are valid until the next one is requested. Throws a
+ * LayoutOverflowError if the rows do not fit the layout, before it has yielded the whole size.
+ */
 export async function* databasePieces(
   layout: DatabaseLayout,
   buckets: readonly string[],
@@ -32,13 +38,24 @@ export async function* databasePieces(
 ): AsyncGenerator<Uint8Array> {
   yield encodeMetas(layout);
   const buffer = new PageBuffer();
-  const rows = new RowSequence(buckets, new BboltWriter((bytes) => buffer.room(bytes)));
+  const writer = new BboltWriter((bytes) => buffer.room(bytes));
+  const rows = new RowSequence(buckets, writer, layout.minRecordLeafBytes);
+  const checkFit = (): void => {
+    if (writer.nextPage > layout.root) throw new LayoutOverflowError();
+  };
   for await (const slice of slices) {
     rows.add(slice);
+    checkFit();
     if (buffer.length >= PIECE_BYTES) yield* buffer.taken();
   }
-  const { root, pages } = rows.finish();
-  assert(root === layout.root && pages === layout.pages, "both passes see the same rows");
+  rows.finish();
+  writer.endBuckets();
+  checkFit();
+  for (let left = (layout.root - writer.nextPage) * PAGE_BYTES; left > 0; left -= PIECE_BYTES) {
+    buffer.room(Math.min(left, PIECE_BYTES)).fill(0);
+    yield* buffer.taken();
+  }
+  assert(writer.placeRoot(layout.root) === layout.pages, "the root is the last page");
   yield* buffer.taken();
 }
 
@@ -46,9 +63,11 @@ export async function* databasePieces(
 class RowSequence {
   readonly #names: readonly string[];
   readonly #writer: BboltWriter;
+  readonly #minRecordLeafBytes: number;
   #begun = 0;
 
-  constructor(names: readonly string[], writer: BboltWriter) {
+  constructor(names: readonly string[], writer: BboltWriter, minRecordLeafBytes = 0) {
+    this.#minRecordLeafBytes = minRecordLeafBytes;
     this.#names = names.toSorted();
     this.#writer = writer;
   }
@@ -60,24 +79,23 @@ class RowSequence {
     }
   }
 
-  finish(): DatabaseLayout {
+  finish(): void {
     const last = this.#names.at(-1);
     if (last !== undefined) this.#advanceTo(last);
-    return this.#writer.finish();
   }
 
   #advanceTo(name: string): void {
     while (this.#names[this.#begun - 1] !== name) {
       const next = this.#names[this.#begun++];
       assert(next !== undefined, `bucket ${name} was named and comes in order`);
-      this.#writer.beginBucket(next);
+      this.#writer.beginBucket(next, next === "key" ? this.#minRecordLeafBytes : 0);
     }
   }
 }
 
 /** Memory for pages on their way out, used again after each piece: a fresh array a page would flood the heap. */
 class PageBuffer {
-  readonly #first = new Uint8Array(2 * PIECE_BYTES);
+  readonly #first = new Uint8Array(3 * PIECE_BYTES);
   #blocks: { readonly bytes: Uint8Array; used: number }[] = [{ bytes: this.#first, used: 0 }];
   length = 0;
 

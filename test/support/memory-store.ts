@@ -29,8 +29,8 @@ export class MemoryStore implements Store {
         for (let bytes = 0; at < rows.length && bytes < byteLimit; at++) bytes += rowBytes(rows[at]);
         return Promise.resolve(rows.slice(from, at));
       },
-      rewind: () => {
-        at = 0;
+      rewind: (from) => {
+        at = from ? rows.filter(([key]) => Buffer.compare(key, from) < 0).length : 0;
       },
       close: () => Promise.resolve(),
     };

@@ -1,5 +1,7 @@
 import type { Disk } from "../../server/ports/disk.ts";
 import { databasePieces, layOutDatabase, type RowSlices } from "../../server/snapshot/database-stream.ts";
+import { reservedLayout } from "../../server/snapshot/reserved-layout.ts";
+import { gather, slicesOf } from "./snapshot-rows.ts";
 import { hashOf } from "../../server/snapshot/snapshot-file.ts";
 
 /** Streams a database into a new file, as it goes to a client; `slices` gives the same rows each time. */
@@ -8,8 +10,9 @@ export async function writeDatabase(
   path: string,
   buckets: readonly string[],
   slices: () => RowSlices,
+  layOut = layOutDatabase,
 ): Promise<{ readonly databaseBytes: number }> {
-  const layout = await layOutDatabase(buckets, slices());
+  const layout = await layOut(buckets, slices());
   const file = await disk.open(path, "create");
   try {
     let position = 0;
@@ -22,6 +25,15 @@ export async function writeDatabase(
     await file.close();
   }
 }
+
+/** Lays out a database as a member does for a large store: from the totals of its records. */
+export const layOutByTotals: typeof layOutDatabase = async (buckets, slices) => {
+  const { records = [], others = [] } = Object.groupBy(await gather(slices), ({ bucket }) =>
+    bucket === "key" ? "records" : "others",
+  );
+  const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  return reservedLayout(await layOutDatabase(buckets, slicesOf(others)), { rows: records.length, bytes });
+};
 
 /** Appends the SHA-256 that `etcdctl snapshot save` puts there. */
 export async function appendTrailer(disk: Disk, path: string): Promise<void> {

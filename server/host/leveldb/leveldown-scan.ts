@@ -114,9 +114,9 @@ export class LeveldownScan implements StoreScan {
     return this.#released;
   }
 
-  rewind(): void {
+  rewind(from?: Uint8Array): void {
     void this.release();
-    this.#position = this.history.span.from;
+    this.#position = from ? byteString(from) : this.history.span.from;
   }
 
   /** Gives up the view: further reads fail with a ScanCutError. */

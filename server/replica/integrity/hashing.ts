@@ -8,6 +8,7 @@ import { encodeRevision } from "../../backend/revision.ts";
 import { NodeTallies } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
 import { MEMBER_ITSELF, type Asker } from "../proposals.ts";
+import { readAhead } from "../../volume/read-ahead.ts";
 import type { Replica } from "../../volume/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
@@ -116,10 +117,8 @@ export class Hashing {
     const scan = this.#options.replica.store.scan(range);
     const unpin = this.#options.views.pin();
     try {
-      for (;;) {
+      for await (const rows of readAhead(scan, SLICE_BYTES)) {
         if (asker.isCancelled) throw new DomainError("canceled");
-        const rows = await scan.next(SLICE_BYTES);
-        if (rows.length === 0) return;
         for (const [key, value] of rows) row(splitBucketKey(key).key, value);
       }
     } finally {

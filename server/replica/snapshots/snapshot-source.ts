@@ -1,15 +1,18 @@
 import { DomainError } from "../../base/domain-error.ts";
-import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import type { StoreScan } from "../../backend/store.ts";
+import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
+import { ScanCutError } from "../../backend/scan-cut-error.ts";
+import type { StoreRow, StoreScan } from "../../backend/store.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import { V2Store } from "../../cluster/v2-store.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
-import { databaseBytes, databasePieces, layOutDatabase } from "../../snapshot/database-stream.ts";
+import type { DatabaseLayout } from "../../snapshot/bbolt-writer.ts";
+import { databaseBytes, databasePieces, layOutDatabase, type RowSlices } from "../../snapshot/database-stream.ts";
+import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import { NodeTallies } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
+import { readAhead } from "../../volume/read-ahead.ts";
 import type { Replica } from "../../volume/replica.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
@@ -17,12 +20,6 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 
 /** Rows read from the store in one turn of the event loop. */
 const SLICE_BYTES = 256 * 1024;
-/**
- * A view may be as old as this, and older by the time that its bytes take at the least speed: while it is read LevelDB
- * keeps every row that it shows, and the folder of a store that a newer one has replaced stays.
- */
-const MAX_VIEW_AGE_MS = 10 * 60 * 1000;
-const MIN_BYTES_PER_SECOND = 256 * 1024;
 
 /** The database as it was at a position. */
 export interface TakenSnapshot extends SnapshotBody {
@@ -37,20 +34,21 @@ export interface SnapshotSourceOptions {
   /** Held while a view of the store is read. */
   readonly views: Pins;
   readonly workQueue: WorkQueue;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly tallies?: NodeTallies | undefined;
 }
 
 /**
  * Streams this member's state as a snapshot in etcd's format, a bbolt database, from one consistent view of the store.
- * A first pass over the rows lays out the pages, and a second pass sends them. It writes nothing to disk, and its
- * memory use is bounded for a store of any size.
+ * A first pass lays out the pages, and a second pass sends them. Unless the records are few, the first pass skips them
+ * and reserves pages by their totals. It writes nothing to disk, and its memory use is bounded for a store of any size.
  */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
   readonly #tallies: NodeTallies;
   readonly #slots = new SnapshotSlots();
+  /** False once the store has held records that the key index does not know. */
+  #trustsTotals = true;
 
   constructor(options: SnapshotSourceOptions) {
     this.#options = options;
@@ -72,11 +70,12 @@ export class SnapshotSource {
   /** The whole state as of now. The caller releases it. */
   async take(isWanted = (): boolean => true): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
-    const { replica, flusher, views, clock, logger } = this.#options;
+    const { replica, flusher, views, logger } = this.#options;
     const stop = this.#tallies.start(this.#tallies.disk.snapshotSeconds);
     // Opened before another flush can begin: the view is exactly what this one has written.
-    const { position, scan } = await flusher.flushAnd((written) => ({
+    const { position, totals, scan } = await flusher.flushAnd((written) => ({
       position: written,
+      totals: flusher.flushedTotals,
       scan: replica.store.scan(ALL_BUCKETS),
     }));
     const unpin = views.pin();
@@ -85,19 +84,19 @@ export class SnapshotSource {
       unpin();
       await scan.close();
     };
-    const startMs = clock.monotonicMs();
     try {
       const v2Store = new V2Store();
-      const layout = await layOutDatabase(BUCKETS, loadedInto(v2Store, this.#rowsOf(scan, isWanted)));
+      const reserves = this.#trustsTotals && totals.bytes > SLICE_BYTES;
+      const rows = reserves ? this.#withoutRecords(scan, isWanted) : this.#rowsOf(scan, isWanted);
+      const counted = await layOutDatabase(BUCKETS, loadedInto(v2Store, rows));
+      const layout = reserves ? reservedLayout(counted, totals) : counted;
       const sizeBytes = databaseBytes(layout);
-      const untilMs = startMs + MAX_VIEW_AGE_MS + (sizeBytes / MIN_BYTES_PER_SECOND) * 1000;
-      const isInTime = (): boolean => clock.monotonicMs() < untilMs && isWanted();
       logger.info("sending database snapshot", { size: sizeBytes, index: position.index });
       return {
         position,
         sizeBytes,
         data: v2Store.encode(),
-        read: () => databasePieces(layout, BUCKETS, this.#rowsOf(scan, isInTime)),
+        read: () => this.#pieces(layout, this.#rowsOf(scan, isWanted)),
         release,
       };
     } catch (error) {
@@ -106,17 +105,45 @@ export class SnapshotSource {
     }
   }
 
-  /** All rows of the view from its start, one slice a turn of the event loop, as long as somebody wants them. */
-  async *#rowsOf(scan: StoreScan, isWanted: () => boolean): AsyncGenerator<readonly SnapshotRow[]> {
-    scan.rewind();
-    for (;;) {
-      if (!isWanted()) throw new DomainError("canceled");
-      const rows = await scan.next(SLICE_BYTES);
-      if (rows.length === 0) return;
-      yield rows.map(([storeKey, value]) => ({ ...splitBucketKey(storeKey), value }));
-      await this.#options.workQueue.next();
+  async *#pieces(layout: DatabaseLayout, rows: RowSlices): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const piece of databasePieces(layout, BUCKETS, rows)) {
+        yield piece;
+        // The unused pages at the end need no read, so nothing else would end the iteration.
+        await this.#options.workQueue.next();
+      }
+    } catch (error) {
+      if (!(error instanceof LayoutOverflowError)) throw error;
+      this.#trustsTotals = false;
+      this.#options.logger.warn(
+        "the store has more records than the key index; the next snapshot will count them first",
+      );
+      throw new ScanCutError();
     }
   }
+
+  async *#withoutRecords(scan: StoreScan, isWanted: () => boolean): RowSlices {
+    for await (const rows of this.#rowsOf(scan, isWanted)) {
+      const before = rows.filter(({ bucket }) => bucket < "key");
+      yield before;
+      if (before.length < rows.length) break;
+    }
+    yield* this.#rowsOf(scan, isWanted, bucketRange("key").to);
+  }
+
+  /** Yields the rows of the view, one slice per event-loop iteration, for as long as they are wanted. */
+  async *#rowsOf(scan: StoreScan, isWanted: () => boolean, from?: Uint8Array): RowSlices {
+    scan.rewind(from);
+    for await (const rows of readAhead(scan, SLICE_BYTES)) {
+      if (!isWanted()) throw new DomainError("canceled");
+      yield rows.map(snapshotRow);
+    }
+  }
+}
+
+function snapshotRow([storeKey, value]: StoreRow): SnapshotRow {
+  const { bucket, key } = splitBucketKey(storeKey);
+  return { bucket, key, value };
 }
 
 async function* loadedInto(

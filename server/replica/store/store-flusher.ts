@@ -2,6 +2,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { nextTurn } from "../../ports/pause.ts";
+import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
 import { NodeTallies } from "../node-tallies.ts";
 import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../volume/replica.ts";
@@ -26,6 +27,7 @@ export class StoreFlusher {
   #running: Promise<unknown> | undefined;
   #isStopped = false;
   #flushedRevision: Revision = 0;
+  #flushedTotals: RecordTotals = { rows: 0, bytes: 0 };
 
   constructor(
     replica: Replica,
@@ -57,6 +59,11 @@ export class StoreFlusher {
   /** The store holds exactly the revisions up to this one. */
   get flushedRevision(): Revision {
     return this.#flushedRevision;
+  }
+
+  /** The records and leases that the store held after the last flush. */
+  get flushedTotals(): RecordTotals {
+    return this.#flushedTotals;
   }
 
   /** Whether the member is shutting down and its store is about to close. */
@@ -130,6 +137,7 @@ export class StoreFlusher {
     const { machine, store, confState } = this.#replica;
     const position = { index: machine.consistentIndex, term: machine.term, confState };
     const revision = machine.mvcc.currentRevision;
+    const { rows, bytes } = machine.sizes;
     const { disk } = this.#tallies;
     const stop = this.#tallies.start(disk.commitSeconds);
     const sealing = machine.seal(position);
@@ -140,6 +148,7 @@ export class StoreFlusher {
     machine.buffer.flushed();
     stop();
     this.#flushedRevision = revision;
+    this.#flushedTotals = { rows, bytes };
     return position;
   }
 }

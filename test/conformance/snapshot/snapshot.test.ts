@@ -8,7 +8,7 @@ import { etcdBinary, run, startEtcd } from "../../support/etcd-binaries.ts";
 import { goldenPath } from "../../support/golden.ts";
 import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/snapshot-rows.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
-import { appendTrailer, writeDatabase } from "../../support/write-database.ts";
+import { appendTrailer, layOutByTotals, writeDatabase } from "../../support/write-database.ts";
 
 /** Snapshots that we write are taken by real etcdutl and etcd, and theirs by us. */
 
@@ -30,9 +30,9 @@ function restore(path: string): string {
   return dataDir;
 }
 
-async function writeSnapshot(slices: () => RowSlices): Promise<string> {
+async function writeSnapshot(slices: () => RowSlices, layOut?: typeof layOutByTotals): Promise<string> {
   const path = join(tempFolder(), "ours.db");
-  await writeDatabase(nodeDisk, path, ETCD_BUCKETS, slices);
+  await writeDatabase(nodeDisk, path, ETCD_BUCKETS, slices, layOut);
   await appendTrailer(nodeDisk, path);
   return path;
 }
@@ -66,6 +66,28 @@ test("a restored etcd serves what we wrote, compacts it and saves it again", asy
   const file = await nodeDisk.open(saved, "read");
   await verifyTrailer(file);
   await file.close();
+});
+
+test("etcd checks, serves and compacts a snapshot with large leaves and unused pages", async () => {
+  const rows = Array.from({ length: 20_000 }, (_, i) =>
+    putRow(i + 2, `key${i % 7001}`, Buffer.from(`${i}`.padEnd(i % 2000))),
+  );
+  const slices = () => slicesOf([...rows, ...metaRows()]);
+  const found = [];
+  for (const path of [await writeSnapshot(slices), await writeSnapshot(slices, layOutByTotals)]) {
+    const [theirs, ours] = await statuses(path);
+    expect(ours).toEqual(theirs);
+    const etcd = await startEtcd(restore(path));
+    etcd.etcdctl("del", "key5", "key6");
+    etcd.etcdctl("put", "new", "value");
+    etcd.etcdctl("compact", "--physical", "20003");
+    const saved = join(tempFolder(), "saved.db");
+    etcd.etcdctl("snapshot", "save", saved);
+    expect((await statuses(saved))[0]).toMatchObject({ revision: 20_003, totalKey: 5891 });
+    found.push([etcd.etcdctl("get", "key7"), etcdutl("hashkv", saved)]);
+    await etcd.stop();
+  }
+  expect(found[1]).toEqual(found[0]);
 });
 
 test("a snapshot of a live etcd database file is read where pages are out of order", async () => {

@@ -114,8 +114,8 @@ class SimulatedStore implements Store {
         await this.#gate("scan");
         return scan.next(byteLimit);
       },
-      rewind: () => {
-        scan.rewind();
+      rewind: (from) => {
+        scan.rewind(from);
       },
       close: () => scan.close(),
     };

@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
+import { rowKey } from "../../../../server/backend/revision.ts";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import { Pins } from "../../../../server/replica/store/pins.ts";
@@ -35,6 +36,7 @@ async function keysIn(database: Uint8Array): Promise<number> {
 describe("a database on its way", () => {
   let clock: ManualClock;
   let member: TestMachine;
+  let store: MemoryStore;
   let views: Pins;
   let source: SnapshotSource;
   let flusher: StoreFlusher;
@@ -44,7 +46,8 @@ describe("a database on its way", () => {
     member = new TestMachine();
     for (let i = 0; i < 100; i++) member.put(`k${String(i)}`, "v".repeat(10_000));
     const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-    const replica: Replica = { machine: member.machine, store: new MemoryStore(), storeFolder: "", confState };
+    store = new MemoryStore();
+    const replica: Replica = { machine: member.machine, store, storeFolder: "", confState };
     flusher = new StoreFlusher(replica, clock, (error) => {
       throw error;
     });
@@ -54,7 +57,6 @@ describe("a database on its way", () => {
       flusher,
       views,
       workQueue: new WorkQueue(clock, SLICED_WORK),
-      clock,
       logger,
     });
   });
@@ -82,7 +84,7 @@ describe("a database on its way", () => {
   test("costs nothing more once its client has hung up: before, while it is laid out, and while it is sent", async () => {
     let all = 0;
     await sendTo(() => ++all > 0);
-    expect(all).toBeGreaterThan(8);
+    expect(all).toBeGreaterThan(6);
     for (let looks = 0; looks < all; looks++) {
       let left = looks;
       const failure = await sendTo(() => left-- > 0).then(
@@ -112,12 +114,37 @@ describe("a database on its way", () => {
     expect(views.count).toBe(0);
   });
 
-  test("does not outlive the greatest age of a view, however steadily it is read", async () => {
+  test("has no deadline while it is being read", async () => {
     const taken = await source.take();
-    const pieces = taken.read()[Symbol.asyncIterator]();
-    await pieces.next();
-    clock.advance(11 * 60 * 1000);
-    await expect(pieces.next()).rejects.toThrow("canceled");
-    await taken.release();
+    let bytes = 0;
+    for await (const piece of taken.read()) {
+      bytes += piece.length;
+      clock.advance(60 * 60 * 1000);
+    }
+    expect(bytes).toBe(taken.sizeBytes);
+  });
+
+  test("reads the records once, apart from the first two slices", async () => {
+    for (let i = 0; i < 900; i++) member.put(`k${String(i)}`, "v".repeat(10_000));
+    const open = store.scan.bind(store);
+    let rows = 0;
+    vi.spyOn(store, "scan").mockImplementation((range) => {
+      const scan = open(range);
+      const next = async (limit: number) => {
+        const slice = await scan.next(limit);
+        rows += slice.length;
+        return slice;
+      };
+      return { ...scan, next };
+    });
+    expect(await keysIn(await bytesOf(await source.take()))).toBe(1000);
+    expect(rows).toBeLessThan(1100);
+  });
+
+  test("fails once if the store has records that the index does not know, and then includes them", async () => {
+    const key = rowKey({ main: 1, sub: 0, isTombstone: false });
+    await store.write([{ key, value: new Uint8Array(500_000) }], { sync: true });
+    await expect(sendTo(wanted)).rejects.toThrow("canceled");
+    expect(await keysIn(await bytesOf(await source.take()))).toBe(101);
   });
 });
