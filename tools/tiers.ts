@@ -97,6 +97,7 @@ const verify: readonly Step[] = [
   { name: "full-disk", command: suite("full-disk") },
   { name: "bench", command: ["node", "test/bench/bench.ts"] },
   { name: "bench-production", command: ["node", "test/bench/bench.ts", "production"] },
+  { name: "bench-growth", command: ["node", "test/bench/bench.ts", "growth"] },
 ];
 
 /** The steps of each tier. */

@@ -9,6 +9,7 @@ import { Verdicts } from "../support/verdicts.ts";
 import type { BenchmarkRun, Operation } from "./benchmark-tool.ts";
 import { ceiling } from "./ceiling.ts";
 import { MAX_P99_RATIO } from "./floors.ts";
+import { growth } from "./growth/growth.ts";
 import { LoadedCluster, type Loads, type Measurement } from "./loaded-cluster.ts";
 import { otherExperiments } from "./other-figures.ts";
 import { exitStatus } from "./production/command.ts";
@@ -17,6 +18,7 @@ import { markdownTable, ratioTable, summarize, type Case, type CaseSummary } fro
 
 const HELP = `npm run bench -- [options]
 npm run bench -- production [options]   Kubernetes workloads on a filled store, beside etcd 3.7; see its --help
+npm run bench -- growth [options]       how costs grow with keys, bytes, leases, watchers and members; see its --help
 
 etcd's own load generator against real etcd and Kvorum, which take turns with each load; each round has fresh clusters: puts
 of 16-byte keys and 256-byte values, ranges of one key, linearizable and serializable, with 1 and 3 members and 1, 100 and
@@ -35,6 +37,7 @@ Fails when a figure misses its floor beside etcd's (test/bench/floors.ts, test/b
 `;
 
 if (process.argv[2] === "production") process.exit(await exitStatus(production(process.argv.slice(3))));
+if (process.argv[2] === "growth") process.exit(await exitStatus(growth(process.argv.slice(3))));
 
 const { values } = parseArgs({
   options: {

@@ -7,10 +7,10 @@ const GIB = 1024 ** 3;
 /** Allowances for the estimate: a row's key and framing, the rate of the two steps that overwrite keys, and preallocated files. */
 const ROW_OVERHEAD_BYTES = 256;
 const WRITES_PER_SECOND = 10_000;
-const FIXED_BYTES = GIB / 4;
+export const FIXED_BYTES = GIB / 4;
 
 /** An estimate of the bytes that one store holds before its compaction. */
-function storeBytes({ keys, valueBytes, seconds }: Workload): number {
+export function storeBytes({ keys, valueBytes, seconds }: Workload): number {
   return (keys + 2 * seconds * WRITES_PER_SECOND) * (valueBytes + ROW_OVERHEAD_BYTES);
 }
 
@@ -22,10 +22,22 @@ export function quotaBytes(workload: Workload): number {
 /** Throws unless there is room for each member's store and log, and for the copy that one defragmentation makes. */
 export function requireFreeDisk(workload: Workload, members: number): void {
   const needed = (2 * members + 1) * storeBytes(workload) + members * FIXED_BYTES;
+  const shortage = diskShortage(needed);
+  if (shortage === undefined) return;
+  throw new Error(`the run ${shortage}. Use fewer --keys${members > 1 ? ", --apart" : ""} or another TMPDIR`);
+}
+
+/** The free space where the stores are kept. */
+export function freeBytes(): number {
   const { bavail, bsize } = statfsSync(tmpdir());
-  if (bavail * bsize >= needed) return;
-  const sizes = `about ${(needed / GIB).toFixed(1)} GiB in ${tmpdir()}, which has ${((bavail * bsize) / GIB).toFixed(1)} GiB free`;
-  throw new Error(`the run needs ${sizes}. Use fewer --keys${members > 1 ? ", --apart" : ""} or another TMPDIR`);
+  return bavail * bsize;
+}
+
+/** Names the needed and the free space, or returns undefined if there is enough. */
+export function diskShortage(neededBytes: number): string | undefined {
+  const free = freeBytes();
+  if (free >= neededBytes) return undefined;
+  return `needs about ${(neededBytes / GIB).toFixed(1)} GiB of disk, but ${(free / GIB).toFixed(1)} GiB are free`;
 }
 
 /** The disk space of a folder. A running member may delete files meanwhile. */

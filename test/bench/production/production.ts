@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { markdownTable } from "../report.ts";
 import { limitSuffix, writeResults } from "./command.ts";
 import { requireFreeDisk } from "./disk.ts";
-import { buildDriver } from "./driver.ts";
+import { buildDriver, driverFor } from "./driver.ts";
 import { parseOptions, type Options } from "./options.ts";
 import { runRound } from "./round.ts";
 import { describeSetup, type Setup } from "./setup.ts";
@@ -18,7 +18,7 @@ export async function production(args: readonly string[]): Promise<void> {
   requireFreeDisk(options, options.isApart ? 1 : contenders.length);
   if (out !== undefined) mkdirSync(out, { recursive: true });
   const setup = describeSetup(["production", ...args], contenders, describeWorkload(options));
-  const driver = buildDriver(options);
+  const driver = driverFor(buildDriver(), options);
   const slow = options.steps.find(({ hasSlowSyncs }) => hasSlowSyncs === true);
   const obstacle = slow && slowSyncObstacle();
   const notRun = slow && obstacle !== undefined ? [`"${slow.name}" was not run: ${obstacle}.`] : [];

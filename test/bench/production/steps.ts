@@ -1,11 +1,4 @@
-import type { ClusterMember } from "../../support/cluster.ts";
-import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
-import { usedBytes } from "./disk.ts";
-import type { Driver, Figures } from "./driver.ts";
-
-const MIB = 1024 * 1024;
-
-type Run = (member: ClusterMember, driver: Driver) => Promise<Figures>;
+import { countKeys, disk, load, maintenance, memory, restart, sequence, type Run } from "./measurements.ts";
 
 export interface Step {
   readonly name: string;
@@ -46,45 +39,4 @@ export const STEPS: readonly Step[] = [
 
 function onStore(name: string, ...runs: readonly Run[]): Step {
   return { name, needs: [FILL], run: sequence(...runs) };
-}
-
-function sequence(...runs: readonly Run[]): Run {
-  return async (member, driver) => {
-    const figures = {};
-    for (const run of runs) Object.assign(figures, await run(member, driver));
-    return figures;
-  };
-}
-
-function load(step: string, clients: number): Run {
-  return async (member, driver) => {
-    const before = processCpuSeconds(member.pid);
-    const { operations = Number.NaN, ...figures } = await driver(member.clientUrl, step, clients);
-    return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - before) * 1e6) / operations };
-  };
-}
-
-/** The task and the lone writer have one connection each. */
-function maintenance(step: string): Run {
-  return (member, driver) => driver(member.clientUrl, step, 2);
-}
-
-async function restart(member: ClusterMember, driver: Driver): Promise<Figures> {
-  await member.kill();
-  const startMs = Date.now();
-  member.start();
-  const { readAtMs = Number.NaN } = await driver(member.clientUrl, "first-read", 1);
-  return { seconds: (readAtMs - startMs) / 1000 };
-}
-
-function countKeys(member: ClusterMember, driver: Driver): Promise<Figures> {
-  return driver(member.clientUrl, "count", 1);
-}
-
-function memory(member: ClusterMember): Promise<Figures> {
-  return Promise.resolve({ anonymousMib: processMemory(member.pid).anonymous / MIB });
-}
-
-function disk(member: ClusterMember): Promise<Figures> {
-  return Promise.resolve({ diskMib: usedBytes(member.dataDir) / MIB });
 }

@@ -46,6 +46,7 @@ function ratioCell(ratio: number | undefined, target: Target | undefined): strin
   return target && !isMet(target, ratio) ? `${ratio.toFixed(2)} **missed**` : ratio.toFixed(2);
 }
 
-function formatted(value: number): string {
+/** Three significant digits, or a whole number from 100 on. */
+export function formatted(value: number): string {
   return value.toLocaleString("en-US", value < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,6 +26,18 @@ func (s *store) timed(ctx context.Context, run operation) (figures, error) {
 			return nil
 		}
 		return run
+	})
+}
+
+// each runs an operation once for every number from first up to, but not including, end.
+func (s *store) each(ctx context.Context, first, end int, run func(context.Context, *clientv3.Client, int) error) (figures, error) {
+	var taken atomic.Int64
+	return s.load(ctx, func(time.Duration) operation {
+		number := first + int(taken.Add(1)) - 1
+		if number >= end {
+			return nil
+		}
+		return func(ctx context.Context, client *clientv3.Client) error { return run(ctx, client, number) }
 	})
 }
 
@@ -65,7 +78,9 @@ func (s *store) load(ctx context.Context, next func(elapsed time.Duration) opera
 func summarize(spans []span, elapsed time.Duration) figures {
 	warmFrom := min(firstSeconds, elapsed/3)
 	latencies := make([]time.Duration, len(spans))
+	var total time.Duration
 	for i, each := range spans {
+		total += each.to - each.from
 		latencies[i] = each.to - each.from
 	}
 	slices.Sort(latencies)
@@ -73,6 +88,7 @@ func summarize(spans []span, elapsed time.Duration) figures {
 		"operations":     float64(len(spans)),
 		"firstPerSecond": rate(spans, span{0, warmFrom}),
 		"warmPerSecond":  rate(spans, span{warmFrom, elapsed}),
+		"meanMs":         milliseconds(total) / float64(len(spans)),
 		"p99Ms":          milliseconds(latencies[int(math.Ceil(0.99*float64(len(spans))))-1]),
 	}
 }

@@ -1,4 +1,4 @@
-// The driver runs one step of the production benchmark through etcd's Go client, and prints its figures as JSON.
+// The driver runs one step of the production or growth benchmark through etcd's Go client, and prints its figures as JSON.
 // It exits with status 1 if a request fails or returns a wrong result.
 package main
 
@@ -28,6 +28,16 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"hash":        besideWriter((*store).hash),
 	"defragment":  besideWriter((*store).defragment),
 	"first-read":  (*store).firstRead,
+
+	"advance-log":    (*store).advanceLog,
+	"catch-up":       (*store).catchUp,
+	"lone-writer":    besideWriter((*store).wait),
+	"grant":          (*store).grant,
+	"grant-expiring": (*store).grantExpiring,
+	"renew":          (*store).renew,
+	"revoke":         (*store).revoke,
+	"key-watchers":   amongWatchers(keyWatch),
+	"range-watchers": amongWatchers(rangeWatch),
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -37,7 +47,10 @@ func main() {
 	log.SetFlags(0)
 	s := &store{}
 	flag.StringVar(&s.endpoint, "endpoint", "", "the member's client URL")
-	flag.IntVar(&s.keys, "keys", 0, "keys in the store")
+	flag.IntVar(&s.keys, "keys", 0, "keys in the store, or the number of leases or watchers")
+	flag.IntVar(&s.from, "from", 0, "keys or leases that earlier steps have created")
+	flag.StringVar(&s.file, "file", "", "where to save the snapshot")
+	flag.StringVar(&s.learner, "learner", "", "the client URL of the learner that catches up")
 	flag.IntVar(&s.valueBytes, "value-bytes", 0, "size of each value")
 	flag.IntVar(&s.clients, "clients", 1, "concurrent clients")
 	flag.DurationVar(&s.duration, "duration", 0, "length of a timed step")
@@ -55,6 +68,11 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	report(result)
+}
+
+// report prints one line of figures. A step with several phases also calls it after each phase.
+func report(result figures) {
 	if err := json.NewEncoder(os.Stdout).Encode(result); err != nil {
 		log.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -29,14 +30,26 @@ func (s *store) compact(ctx context.Context) error {
 	return nil
 }
 
-// snapshot streams a snapshot, checks its size and the SHA-256 at its end, and discards it.
+// snapshot streams a snapshot and checks it. Without a file, it discards the bytes.
 func (s *store) snapshot(ctx context.Context) error {
 	response, err := s.connection(0).SnapshotWithVersion(ctx)
 	if err != nil {
 		return err
 	}
 	defer response.Snapshot.Close()
-	reader := bufio.NewReaderSize(response.Snapshot, 1<<20)
+	if s.file == "" {
+		return s.checkSnapshot(response.Snapshot)
+	}
+	file, err := os.Create(s.file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.checkSnapshot(io.TeeReader(response.Snapshot, file)), file.Sync(), file.Close())
+}
+
+// checkSnapshot reads a snapshot, and checks its size and the SHA-256 at its end.
+func (s *store) checkSnapshot(snapshot io.Reader) error {
+	reader := bufio.NewReaderSize(snapshot, 1<<20)
 	digest := sha256.New()
 	size := 0
 	for atEnd := false; !atEnd; {

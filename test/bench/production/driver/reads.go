@@ -20,8 +20,8 @@ func (s *store) randomGet(ctx context.Context) (figures, error) {
 }
 
 // get reads a key that must exist.
-func (s *store) get(ctx context.Context, client *clientv3.Client, key string) (*mvccpb.KeyValue, error) {
-	response, err := client.Get(ctx, key)
+func (s *store) get(ctx context.Context, client *clientv3.Client, key string, options ...clientv3.OpOption) (*mvccpb.KeyValue, error) {
+	response, err := client.Get(ctx, key, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -65,14 +65,15 @@ func (s *store) namespaceList(ctx context.Context) (figures, error) {
 
 // count checks that the store has all its keys.
 func (s *store) count(ctx context.Context) (figures, error) {
-	response, err := s.connection(0).Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
-	if err != nil {
-		return nil, err
+	return figures{}, s.checkCount(ctx, s.connection(0))
+}
+
+func (s *store) checkCount(ctx context.Context, client *clientv3.Client, options ...clientv3.OpOption) error {
+	response, err := client.Get(ctx, prefix, append(options, clientv3.WithPrefix(), clientv3.WithCountOnly())...)
+	if err == nil && response.Count != int64(s.keys) {
+		return fmt.Errorf("the store has %d keys, expected %d", response.Count, s.keys)
 	}
-	if response.Count != int64(s.keys) {
-		return nil, fmt.Errorf("the store has %d keys, expected %d", response.Count, s.keys)
-	}
-	return figures{}, nil
+	return err
 }
 
 // firstRead waits for a starting member, and reports the time of day at which a read succeeded.

@@ -15,6 +15,9 @@ const maxConnections = 10
 type store struct {
 	endpoint    string
 	keys        int
+	from        int
+	file        string
+	learner     string
 	valueBytes  int
 	clients     int
 	duration    time.Duration

@@ -30,14 +30,20 @@ func (s *store) watchedPut(ctx context.Context) (figures, error) {
 	}
 	puts := int64(result["operations"])
 	lastPut := time.Now()
-	for received.Load() < puts && ctx.Err() == nil && time.Since(lastPut) < watcherTimeout {
+	err = awaitCount(ctx, "events", &received, puts)
+	result["watcherLagMs"] = float64(time.Since(lastPut).Milliseconds())
+	return result, err
+}
+
+// awaitCount waits until a counter has exactly the expected value.
+func awaitCount(ctx context.Context, what string, count *atomic.Int64, expected int64) error {
+	for start := time.Now(); count.Load() < expected && ctx.Err() == nil && time.Since(start) < watcherTimeout; {
 		time.Sleep(time.Millisecond)
 	}
-	result["watcherLagMs"] = float64(time.Since(lastPut).Milliseconds())
-	if received.Load() != puts {
-		return nil, errors.Join(fmt.Errorf("the watcher received %d events for %d puts", received.Load(), puts), context.Cause(ctx))
+	if count.Load() != expected {
+		return errors.Join(fmt.Errorf("counted %d %s, expected %d", count.Load(), what, expected), context.Cause(ctx))
 	}
-	return result, nil
+	return nil
 }
 
 // receive counts events until the watch ends. Each must have the next revision, a value and a previous value.

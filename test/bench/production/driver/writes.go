@@ -14,7 +14,7 @@ const putsPerTransaction = 100
 func (s *store) fill(ctx context.Context) (figures, error) {
 	var taken atomic.Int64
 	return s.load(ctx, func(time.Duration) operation {
-		first := int(taken.Add(putsPerTransaction)) - putsPerTransaction
+		first := s.from + int(taken.Add(putsPerTransaction)) - putsPerTransaction
 		if first >= s.keys {
 			return nil
 		}

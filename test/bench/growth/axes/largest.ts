@@ -1,0 +1,33 @@
+import { FIXED_BYTES, freeBytes } from "../../production/disk.ts";
+import { countKeys, memory, restart, sequence } from "../../production/measurements.ts";
+import { memoryCurve, type Axis } from "../axis.ts";
+import { GB, growStore, largeValues, snapshot, SNAPSHOT_CURVES, STORE_CURVES } from "../filled-store.ts";
+
+const MAX_DEFAULT_GB = 100;
+
+/** A store that is too large for the disk to hold a copy. */
+export const LARGEST: Axis = {
+  name: "largest",
+  unit: "GB",
+  method:
+    "One member holds values of 10 KiB. A restart follows kill -9, and lasts until the first read. " +
+    "The snapshot is streamed beside a lone writer, checked and discarded.",
+  defaultPoints: () => [Math.max(1, Math.min(MAX_DEFAULT_GB, Math.floor(freeBytes() / 2 / GB)))],
+  minPoint: 0.001,
+  isKvorumOnly: true,
+  curves: [
+    ...STORE_CURVES,
+    memoryCurve("restart"),
+    { step: "restart", figure: "seconds", title: "time, s" },
+    ...SNAPSHOT_CURVES,
+  ],
+  diskBytes: (gigabytes) => FIXED_BYTES + gigabytes * GB,
+  async start(trial) {
+    const member = (await trial.freshCluster()).member(0);
+    return async (gigabytes, previous) => {
+      const store = largeValues(gigabytes);
+      await growStore(trial, member, store, largeValues(previous).keys);
+      await trial.measureAll(member, trial.driver(store), { restart: sequence(restart, memory, countKeys), snapshot });
+    };
+  },
+};

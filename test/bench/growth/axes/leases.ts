@@ -1,0 +1,93 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { must } from "../../../../server/base/assert.ts";
+import type { ClusterMember } from "../../../support/cluster.ts";
+import { processCpuSeconds } from "../../../support/process-stats.ts";
+import { FIXED_BYTES } from "../../production/disk.ts";
+import type { Figures } from "../../production/driver.ts";
+import { load, maintenance, memory, sequence } from "../../production/measurements.ts";
+import { loadCurves, memoryCurve, type Axis } from "../axis.ts";
+import { CLIENTS, type Trial } from "../trial.ts";
+
+/** The rate limit of both servers. */
+const REVOKES_PER_SECOND = 1000;
+const DISK_BYTES_PER_LEASE = 512;
+/** The expiring leases are given this multiple of the expected time to be granted, plus the shortest TTL. */
+const GRANT_MARGIN = 1.3;
+const MIN_TTL_SECONDS = 2;
+/** The writer starts this long before the first lease expires. */
+const WRITER_LEAD_SECONDS = 1;
+
+/** Many leases, and a mass expiry among them. */
+export const LEASES: Axis = {
+  name: "leases",
+  unit: "leases",
+  method:
+    "One member gains long leases without keys from point to point. At each point, further leases expire within one second: " +
+    "a tenth as many, but at least enough to outlast the observation. Both servers limit the rate of revocation. " +
+    "A lone writer observes the start of the expiry. Its rate and cost are then measured without any client.",
+  defaultPoints: () => [10_000, 100_000, 1_000_000],
+  minPoint: 1,
+  curves: [
+    ...loadCurves("grant"),
+    memoryCurve("grant"),
+    ...loadCurves("renewal"),
+    { step: "expiry", figure: "leases", title: "leases that expire together", isDetail: true },
+    { step: "expiry", figure: "perSecond", title: "per second" },
+    { step: "expiry", figure: "cpuMicros", title: "server CPU, µs" },
+    { step: "expiry", figure: "longestWaitMs", title: "writer's longest wait, ms" },
+    { step: "no expiry", figure: "longestWaitMs", title: "writer's longest wait, ms" },
+  ],
+  diskBytes: (leases) => FIXED_BYTES + leases * DISK_BYTES_PER_LEASE,
+  async start(trial) {
+    const member = (await trial.freshCluster()).member(0);
+    return async (leases, previous) => {
+      const driver = trial.driver({ keys: leases }, { flags: { from: previous } });
+      const granted = await trial.measure("grant", () => sequence(load("grant", CLIENTS), memory)(member, driver));
+      await trial.measureAll(member, driver, {
+        renewal: load("renew", CLIENTS),
+        "no expiry": maintenance("lone-writer"),
+      });
+      await trial.measure("expiry", () => massExpiry(trial, member, leases, must(granted["warmPerSecond"])));
+    };
+  },
+};
+
+async function massExpiry(
+  trial: Trial,
+  member: ClusterMember,
+  existing: number,
+  grantsPerSecond: number,
+): Promise<Figures> {
+  const { seconds } = trial.options;
+  const writerSeconds = WRITER_LEAD_SECONDS + seconds;
+  const leases = Math.max(Math.ceil(existing / 10), 2 * (writerSeconds + 1) * REVOKES_PER_SECOND);
+  const grantSeconds = MIN_TTL_SECONDS + (GRANT_MARGIN * leases) / grantsPerSecond;
+  const expiring = trial.driver({ keys: existing + leases, seconds: grantSeconds }, { flags: { from: existing } });
+  const { expiryAtMs } = await expiring(member.clientUrl, "grant-expiring", CLIENTS);
+  const leftMs = must(expiryAtMs) - Date.now();
+  if (leftMs < 0) {
+    console.log("  leases expired before all were granted; repeating with twice the time");
+    await expiring(member.clientUrl, "revoke", CLIENTS);
+    return massExpiry(trial, member, existing, grantsPerSecond / 2);
+  }
+  await sleep(Math.max(0, leftMs - WRITER_LEAD_SECONDS * 1000));
+  const { longestWaitMs } = await maintenance("lone-writer")(member, trial.driver({ seconds: writerSeconds }));
+  const cost = await expiryCost(member, seconds);
+  await expiring(member.clientUrl, "revoke", CLIENTS);
+  return { leases, longestWaitMs: must(longestWaitMs), ...cost };
+}
+
+async function expiryCost(member: ClusterMember, seconds: number): Promise<Figures> {
+  const before = await revokedLeases(member);
+  const [startMs, startCpuSeconds] = [performance.now(), processCpuSeconds(member.pid)];
+  await sleep(seconds * 1000);
+  const cpuSeconds = processCpuSeconds(member.pid) - startCpuSeconds;
+  const revoked = (await revokedLeases(member)) - before;
+  if (revoked === 0) throw new Error(`the member revoked no expired lease in ${String(seconds)} s`);
+  return { perSecond: (revoked * 1000) / (performance.now() - startMs), cpuMicros: (cpuSeconds * 1e6) / revoked };
+}
+
+async function revokedLeases(member: ClusterMember): Promise<number> {
+  const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
+  return Number(must(/^etcd_debugging_lease_revoked_total (\S+)$/m.exec(metrics)?.[1]));
+}

@@ -1,0 +1,56 @@
+import { must } from "../../../../server/base/assert.ts";
+import { processCpuSeconds } from "../../../support/process-stats.ts";
+import { FIXED_BYTES } from "../../production/disk.ts";
+import type { Figures } from "../../production/driver.ts";
+import { detail, loadCurves, memoryCurve, type Axis } from "../axis.ts";
+import { anonymousMib } from "../peak-memory.ts";
+import { CLIENTS, type Trial } from "../trial.ts";
+
+const KINDS = ["key", "range"] as const;
+type Kind = (typeof KINDS)[number];
+
+/** As in `driver/many-watchers.go`. */
+const SHARED_WATCHERS = 100;
+
+/** Many watchers, of which a put matches only a few. */
+export const WATCHERS: Axis = {
+  name: "watchers",
+  unit: "watchers",
+  method:
+    "A fresh member has watchers of single keys or of ranges, on 10 streams. A put of 256 bytes matches 0, 1 or 100 of them. " +
+    "Every event must arrive. The CPU time includes the delivery of events that lag behind the puts, and the rate does not.",
+  defaultPoints: () => [1000, 10_000, 100_000],
+  minPoint: SHARED_WATCHERS + 1,
+  curves: [
+    ...KINDS.flatMap((kind) => [0, 1, SHARED_WATCHERS].flatMap((matches) => loadCurves(stepName(kind, matches)))).map(
+      (curve) => (curve.figure === "cpuMicros" ? curve : detail(curve)),
+    ),
+    ...KINDS.map((kind) => memoryCurve(stepName(kind, 0))),
+  ],
+  diskBytes: () => 2 * FIXED_BYTES,
+  start: (trial) =>
+    Promise.resolve(async (watchers) => {
+      for (const kind of KINDS) await measurePuts(trial, kind, watchers);
+    }),
+};
+
+function stepName(kind: Kind, matches: number): string {
+  return `put to ${String(matches)} ${kind} ${matches === 1 ? "watcher" : "watchers"}`;
+}
+
+/** Watchers end with their client, so one run of the driver has all phases. Its first phase is the warm-up. */
+async function measurePuts(trial: Trial, kind: Kind, watchers: number): Promise<void> {
+  const member = (await trial.freshCluster()).member(0);
+  let startCpuSeconds: number | undefined;
+  const onPhase = ({ matches, operations, ...figures }: Figures): void => {
+    if (matches === undefined || !member.isRunning) return;
+    const cpuSeconds = processCpuSeconds(member.pid);
+    if (startCpuSeconds !== undefined) {
+      const cpuMicros = ((cpuSeconds - startCpuSeconds) * 1e6) / must(operations);
+      trial.options.record(stepName(kind, matches), { ...figures, cpuMicros, anonymousMib: anonymousMib(member.pid) });
+    }
+    startCpuSeconds = cpuSeconds;
+  };
+  const driver = trial.driver({ keys: watchers, valueBytes: 256 }, { onPhase });
+  await trial.run(`${kind} watchers`, () => driver(member.clientUrl, `${kind}-watchers`, CLIENTS));
+}

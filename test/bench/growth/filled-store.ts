@@ -1,0 +1,46 @@
+import type { ClusterMember } from "../../support/cluster.ts";
+import type { Workload } from "../production/driver.ts";
+import { countKeys, disk, load, maintenance, memory, sequence, type Run } from "../production/measurements.ts";
+import { loadCurves, memoryCurve, type Curve } from "./axis.ts";
+import { withPeakMemory } from "./peak-memory.ts";
+import { CLIENTS, type Trial } from "./trial.ts";
+
+export type Store = Omit<Workload, "seconds">;
+
+export const GB = 1e9;
+const LARGE_VALUE_BYTES = 10 * 1024;
+const FILL_CLIENTS = 8;
+
+/** The figures of `growStore`. */
+export const STORE_CURVES: readonly Curve[] = [
+  { step: "fill", figure: "warmPerSecond", title: "transactions of 100 puts per second", isDetail: true },
+  { step: "fill", figure: "diskMib", title: "disk, MiB", isDetail: true },
+  ...loadCurves("get"),
+  ...loadCurves("put"),
+  memoryCurve("fill"),
+];
+
+/** The figures of `snapshot`. */
+export const SNAPSHOT_CURVES: readonly Curve[] = [
+  { step: "snapshot", figure: "seconds", title: "time, s" },
+  { step: "snapshot", figure: "peakMib", title: "peak memory, MiB" },
+  { step: "snapshot", figure: "longestWaitMs", title: "writer's longest wait, ms", isDetail: true },
+];
+
+/** A store with that many GB of 10 KiB values. */
+export function largeValues(gigabytes: number): Store {
+  return { keys: Math.ceil((gigabytes * GB) / LARGE_VALUE_BYTES), valueBytes: LARGE_VALUE_BYTES };
+}
+
+/** Adds the keys that the member lacks, and measures gets and puts of random keys. */
+export function growStore(trial: Trial, member: ClusterMember, store: Store, existingKeys: number): Promise<void> {
+  return trial.measureAll(member, trial.driver(store, { flags: { from: existingKeys } }), {
+    fill: sequence(load("fill", FILL_CLIENTS), memory, disk, countKeys),
+    get: load("get", CLIENTS),
+    put: load("put", CLIENTS),
+  });
+}
+
+/** Streams a snapshot beside a lone writer. */
+export const snapshot: Run = (member, driver) =>
+  withPeakMemory({ peakMib: member.pid }, maintenance("snapshot")(member, driver));

@@ -1,0 +1,86 @@
+import { errorMessages } from "../production/command.ts";
+import type { Contender } from "../production/contender.ts";
+import { diskShortage } from "../production/disk.ts";
+import type { Figures } from "../production/driver.ts";
+import { formatted } from "../production/table.ts";
+import type { Axis } from "./axis.ts";
+import type { Results } from "./results.ts";
+import { Trial } from "./trial.ts";
+
+const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
+
+export interface AxisRun {
+  readonly axis: Axis;
+  readonly results: Results;
+  readonly driverProgram: string;
+  readonly seconds: number;
+  /** Called after each change of the results. */
+  readonly save: () => void;
+}
+
+/** Adds one server's figures to the results. After a failure, Kvorum stops, and etcd continues at the next point with a fresh store. */
+export async function runAxis(run: AxisRun, server: Contender): Promise<void> {
+  const { axis, results, save } = run;
+  const fail = (point: number, reason: string): void => {
+    console.error(`${placeOf(axis, server, point)}: ${reason}`);
+    results.failures.push({ server: server.label, point, reason });
+    save();
+  };
+  let remaining: number[] = [];
+  for (const point of results.points) {
+    const shortage = diskShortage(axis.diskBytes(point, server));
+    if (shortage === undefined) remaining.push(point);
+    else fail(point, `not run, because it ${shortage}`);
+  }
+  while (remaining.length > 0) {
+    const failure = await runTrial(run, server, remaining);
+    if (!failure) return;
+    const messages = errorMessages(failure.error);
+    console.error(messages.join("\n"));
+    fail(failure.point, messages.map(headline).join(": "));
+    remaining = server.binary.isKvorum ? [] : remaining.filter((point) => point > failure.point);
+  }
+}
+
+async function runTrial(
+  { axis, results, driverProgram, seconds, save }: AxisRun,
+  server: Contender,
+  points: readonly number[],
+): Promise<{ readonly point: number; readonly error: unknown } | undefined> {
+  let point = Math.min(...points);
+  const record = (step: string, figures: Figures): void => {
+    results.samples.push({ server: server.label, point, step, figures });
+    save();
+    const shown = axis.curves
+      .filter((curve) => curve.step === step)
+      .map(({ title, figure }) => `${title}: ${formatted(figures[figure] ?? Number.NaN)}`);
+    console.log(`${placeOf(axis, server, point)}, ${step} (${shown.join("; ")})`);
+  };
+  const quotaBytes = Math.ceil(MIN_QUOTA_BYTES + 2 * axis.diskBytes(Math.max(...points), server));
+  try {
+    await using trial = new Trial({ server, driverProgram, seconds, quotaBytes, record });
+    const measure = await axis.start(trial);
+    let previous = 0;
+    for (point of points) {
+      await measure(point, previous);
+      previous = point;
+    }
+  } catch (error) {
+    return { point, error };
+  }
+  return undefined;
+}
+
+function placeOf({ unit }: Axis, { label }: Contender, point: number): string {
+  return `${label}, ${formatted(point)} ${unit}`;
+}
+
+/** One line of an error, without a member's log or a program's command line. */
+function headline(message: string): string {
+  return (
+    message
+      .trim()
+      .split("\n")
+      .at(message.startsWith("Command failed") ? -1 : 0) ?? ""
+  );
+}

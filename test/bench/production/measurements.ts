@@ -1,0 +1,56 @@
+import type { ClusterMember } from "../../support/cluster.ts";
+import { processCpuSeconds, processMemory } from "../../support/process-stats.ts";
+import { usedBytes } from "./disk.ts";
+import type { Driver, Figures } from "./driver.ts";
+
+const MIB = 1024 * 1024;
+
+/** One measurement of a member. */
+export type Run = (member: ClusterMember, driver: Driver) => Promise<Figures>;
+
+/** Runs the parts in order, and merges their figures. */
+export function sequence(...runs: readonly Run[]): Run {
+  return async (member, driver) => {
+    const figures = {};
+    for (const run of runs) Object.assign(figures, await run(member, driver));
+    return figures;
+  };
+}
+
+/** A load of the driver, with the member's CPU time per operation. */
+export function load(step: string, clients: number): Run {
+  return async (member, driver) => {
+    const before = processCpuSeconds(member.pid);
+    const { operations = Number.NaN, ...figures } = await driver(member.clientUrl, step, clients);
+    return { ...figures, cpuMicros: ((processCpuSeconds(member.pid) - before) * 1e6) / operations };
+  };
+}
+
+/** The task and the lone writer have one connection each. */
+export function maintenance(step: string): Run {
+  return (member, driver) => driver(member.clientUrl, step, 2);
+}
+
+/** The time from a start after kill -9 to the first read. */
+export async function restart(member: ClusterMember, driver: Driver): Promise<Figures> {
+  await member.kill();
+  const startMs = Date.now();
+  member.start();
+  const { readAtMs = Number.NaN } = await driver(member.clientUrl, "first-read", 1);
+  return { seconds: (readAtMs - startMs) / 1000 };
+}
+
+/** Rejects unless the store has all its keys. */
+export function countKeys(member: ClusterMember, driver: Driver): Promise<Figures> {
+  return driver(member.clientUrl, "count", 1);
+}
+
+/** The member's current anonymous memory. */
+export function memory(member: ClusterMember): Promise<Figures> {
+  return Promise.resolve({ anonymousMib: processMemory(member.pid).anonymous / MIB });
+}
+
+/** The current size of the member's data directory. */
+export function disk(member: ClusterMember): Promise<Figures> {
+  return Promise.resolve({ diskMib: usedBytes(member.dataDir) / MIB });
+}

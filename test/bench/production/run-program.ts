@@ -1,0 +1,14 @@
+import { execFile, type PromiseWithChild } from "node:child_process";
+import { promisify } from "node:util";
+
+const exiting = new AbortController();
+// Programs must stop writing before other handlers remove their folders.
+process.prependListener("exit", () => exiting.abort());
+
+/** Runs a program that is stopped on `signal`, or when this process exits. */
+export function runProgram(
+  [program = "", ...args]: readonly string[],
+  signal: AbortSignal = exiting.signal,
+): PromiseWithChild<{ stdout: string }> {
+  return promisify(execFile)(program, args, { signal: AbortSignal.any([signal, exiting.signal]) });
+}
