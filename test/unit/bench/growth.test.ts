@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Axis } from "../../bench/growth/axis.ts";
 import { chart } from "../../bench/growth/chart.ts";
 import { markdown } from "../../bench/growth/markdown.ts";
@@ -24,6 +24,8 @@ const AXIS: Axis = {
 };
 
 async function resultsOf(label: "etcd" | "Kvorum"): Promise<Results> {
+  using quiet = new DisposableStack();
+  for (const method of ["log", "error"] as const) quiet.use(vi.spyOn(console, method).mockReturnValue());
   const results: Results = {
     axis: AXIS.name,
     setup: {},

@@ -10,6 +10,7 @@ import { CLIENTS, type Trial } from "../trial.ts";
 
 /** The rate limit of both servers. */
 const REVOKES_PER_SECOND = 1000;
+const SPARE_BACKLOG_SECONDS = 4;
 const DISK_BYTES_PER_LEASE = 512;
 /** The expiring leases are given this multiple of the expected time to be granted, plus the shortest TTL. */
 const GRANT_MARGIN = 1.3;
@@ -41,6 +42,8 @@ export const LEASES: Axis = {
   async start(trial) {
     const member = (await trial.freshCluster()).member(0);
     return async (leases, previous) => {
+      // This is slow on etcd, so the last point is spared it.
+      if (previous > 0) await trial.run("revoke the rest", () => revokeExpiring(trial, member, previous));
       const driver = trial.driver({ keys: leases }, { flags: { from: previous } });
       const granted = await trial.measure("grant", () => sequence(load("grant", CLIENTS), memory)(member, driver));
       await trial.measureAll(member, driver, {
@@ -60,21 +63,30 @@ async function massExpiry(
 ): Promise<Figures> {
   const { seconds } = trial.options;
   const writerSeconds = WRITER_LEAD_SECONDS + seconds;
-  const leases = Math.max(Math.ceil(existing / 10), 2 * (writerSeconds + 1) * REVOKES_PER_SECOND);
+  const leases = expiringLeases(existing, seconds);
   const grantSeconds = MIN_TTL_SECONDS + (GRANT_MARGIN * leases) / grantsPerSecond;
   const expiring = trial.driver({ keys: existing + leases, seconds: grantSeconds }, { flags: { from: existing } });
   const { expiryAtMs } = await expiring(member.clientUrl, "grant-expiring", CLIENTS);
   const leftMs = must(expiryAtMs) - Date.now();
   if (leftMs < 0) {
     console.log("  leases expired before all were granted; repeating with twice the time");
-    await expiring(member.clientUrl, "revoke", CLIENTS);
+    await revokeExpiring(trial, member, existing);
     return massExpiry(trial, member, existing, grantsPerSecond / 2);
   }
   await sleep(Math.max(0, leftMs - WRITER_LEAD_SECONDS * 1000));
   const { longestWaitMs } = await maintenance("lone-writer")(member, trial.driver({ seconds: writerSeconds }));
   const cost = await expiryCost(member, seconds);
-  await expiring(member.clientUrl, "revoke", CLIENTS);
   return { leases, longestWaitMs: must(longestWaitMs), ...cost };
+}
+
+/** The backlog must outlast both timed steps. */
+function expiringLeases(existing: number, seconds: number): number {
+  return Math.max(Math.ceil(existing / 10), (2 * seconds + SPARE_BACKLOG_SECONDS) * REVOKES_PER_SECOND);
+}
+
+function revokeExpiring(trial: Trial, member: ClusterMember, existing: number): Promise<Figures> {
+  const keys = existing + expiringLeases(existing, trial.options.seconds);
+  return trial.driver({ keys }, { flags: { from: existing } })(member.clientUrl, "revoke", CLIENTS);
 }
 
 async function expiryCost(member: ClusterMember, seconds: number): Promise<Figures> {

@@ -23,7 +23,7 @@ export const SIZE: Axis = {
   method:
     "One store of 10 KiB values grows from point to point, and keeps the revisions of the timed puts. " +
     "The snapshot is saved to a file, which the server's own etcdutl restores. A lone writer runs beside the snapshot and the catch-up. " +
-    "A new learner has caught up when it is less than half a second behind. Its keys are then counted and sampled.",
+    "A new learner has caught up when it serves reads and is less than half a second behind. Its keys are then counted and sampled.",
   defaultPoints: () => [1, 3, 10],
   minPoint: 0.001,
   curves: [

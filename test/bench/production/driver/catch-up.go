@@ -14,7 +14,7 @@ const (
 	// A learner has caught up when it reaches the leader's revision within maxLag.
 	maxLag = 500 * time.Millisecond
 	// A learner gets a minute, and a second for each minBytesPerSecond of the store.
-	minBytesPerSecond = 10_000_000
+	minBytesPerSecond = 3_000_000
 	checkedKeys       = 100
 )
 
