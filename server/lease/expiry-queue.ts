@@ -1,66 +1,95 @@
-import { Heap } from "../base/heap.ts";
-
-interface Entry<T> {
-  readonly item: T;
-  readonly atMs: number;
-}
-
-/** Below this size stale entries do not matter. */
-const MIN_SWEEP = 64;
-
 /**
- * Items by the time at which they are due. An item that is postponed keeps its one entry, which moves when it
- * comes up: a keep-alive costs nothing here. `dueMs` gives an item's real time, undefined once it is gone.
+ * Items by the time at which they are due. Adding, scheduling and removing one cost O(log n).
+ *
+ * One array holds a binary heap of the scheduled items, followed by the items that have no time yet. Unscheduling all
+ * items therefore only moves the boundary. Each item keeps its position in the array in its property `Field`.
  */
-export class ExpiryQueue<T> {
-  readonly #dueMs: (item: T) => number | undefined;
-  readonly #heap = new Heap<Entry<T>>((a, b) => a.atMs < b.atMs);
-  #liveCount = 0;
+export class ExpiryQueue<Field extends string, T extends Record<Field, number>> {
+  readonly #field: Field;
+  readonly #items: T[] = [];
+  /** The times of the scheduled items, by position. */
+  #dueMs: number[] = [];
 
-  constructor(dueMs: (item: T) => number | undefined) {
-    this.#dueMs = dueMs;
+  constructor(field: Field) {
+    this.#field = field;
   }
 
-  /** Replaces everything. */
-  reset(items: Iterable<T>): void {
-    const entries: Entry<T>[] = [];
-    for (const item of items) {
-      const atMs = this.#dueMs(item);
-      if (atMs !== undefined) entries.push({ item, atMs });
+  /** All items, in no order. */
+  get items(): readonly T[] {
+    return this.#items;
+  }
+
+  /** One of the items that have no time yet. */
+  get unscheduled(): T | undefined {
+    return this.#items[this.#dueMs.length];
+  }
+
+  isScheduled(item: T): boolean {
+    return item[this.#field] < this.#dueMs.length;
+  }
+
+  /** Adds an item without a time. */
+  add(item: T): void {
+    this.#place(item, this.#items.length);
+  }
+
+  /** Sets or changes the time of an item that has been added. */
+  schedule(item: T, dueMs: number): void {
+    if (this.isScheduled(item)) return this.#settle(item, dueMs, item[this.#field]);
+    this.#place(this.unscheduled as T, item[this.#field]);
+    this.#settle(item, dueMs, this.#dueMs.push(dueMs) - 1);
+  }
+
+  unscheduleAll(): void {
+    this.#dueMs = [];
+  }
+
+  remove(item: T): void {
+    let gap: number = item[this.#field];
+    if (this.isScheduled(item)) {
+      const dueMs = this.#dueMs.pop() as number;
+      const end = this.#dueMs.length;
+      if (gap < end) this.#settle(this.#items[end] as T, dueMs, gap);
+      gap = end;
     }
-    this.#heap.reset(entries);
-    this.#liveCount = entries.length;
+    const last = this.#items.pop() as T;
+    if (gap < this.#items.length) this.#place(last, gap);
   }
 
-  /** The item must not be here yet. */
-  add(item: T, atMs: number): void {
-    this.#liveCount++;
-    this.#heap.push({ item, atMs });
-  }
-
-  /** An item is gone (`dueMs` knows). Its entry is left until it comes up, or until most entries are such. */
-  forget(): void {
-    this.#liveCount--;
-    if (this.#heap.size > MIN_SWEEP && this.#heap.size > 2 * this.#liveCount) this.#sweep();
-  }
-
-  /** Takes out the items that are due, the earliest first, at most `limit`; `add` them again if they go on. */
-  takeDue(nowMs: number, limit: number): readonly T[] {
+  /** Returns up to `limit` items that are due, the earliest first. Each is due again after `repeatMs`. */
+  takeDue(nowMs: number, limit: number, repeatMs: number): readonly T[] {
     const due: T[] = [];
-    for (let top = this.#heap.peek(); top && top.atMs <= nowMs && due.length < limit; top = this.#heap.peek()) {
-      this.#heap.pop();
-      const atMs = this.#dueMs(top.item);
-      if (atMs === undefined) continue;
-      if (atMs > nowMs) this.#heap.push({ item: top.item, atMs });
-      else due.push(top.item);
+    while (due.length < limit && (this.#dueMs[0] ?? Infinity) <= nowMs) {
+      const item = this.#items[0] as T;
+      due.push(item);
+      this.#settle(item, nowMs + repeatMs, 0);
     }
-    this.#liveCount -= due.length;
     return due;
   }
 
-  #sweep(): void {
-    const items: T[] = [];
-    for (let entry = this.#heap.pop(); entry; entry = this.#heap.pop()) items.push(entry.item);
-    this.reset(items);
+  /** Moves a gap in the heap up or down to where the item belongs, and puts the item there. */
+  #settle(item: T, dueMs: number, gap: number): void {
+    const times = this.#dueMs;
+    let at = gap;
+    while (at > 0 && dueMs < (times[(at - 1) >> 1] as number)) at = this.#fill(at, (at - 1) >> 1);
+    for (let child = 2 * at + 1; child < times.length; child = 2 * at + 1) {
+      if (child + 1 < times.length && (times[child + 1] as number) < (times[child] as number)) child++;
+      if ((times[child] as number) >= dueMs) break;
+      at = this.#fill(at, child);
+    }
+    times[at] = dueMs;
+    this.#place(item, at);
+  }
+
+  /** Fills a gap with another item, and returns the new gap. */
+  #fill(gap: number, from: number): number {
+    this.#dueMs[gap] = this.#dueMs[from] as number;
+    this.#place(this.#items[from] as T, gap);
+    return from;
+  }
+
+  #place(item: T, at: number): void {
+    this.#items[at] = item;
+    (item as Record<Field, number>)[this.#field] = at;
   }
 }

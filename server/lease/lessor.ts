@@ -1,3 +1,4 @@
+import { must } from "../base/assert.ts";
 import { bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
@@ -13,7 +14,7 @@ import { ExpiryQueue } from "./expiry-queue.ts";
 import { KeyVerdicts } from "./key-verdicts.ts";
 import { decodeLease, encodeLease, leaseKey } from "./lease-record.ts";
 import type { LeaseRecord } from "./lease-record.ts";
-import { spreadExpiries } from "./spread-expiries.ts";
+import { ExpirySpreader } from "./expiry-spreader.ts";
 
 /** etcd's limit, in seconds. */
 export const MAX_TTL_SECONDS = 9_000_000_000;
@@ -21,17 +22,17 @@ export const MAX_TTL_SECONDS = 9_000_000_000;
 const RETRY_MS = 3000;
 /** How often the remaining time of a long lease is worth writing down. */
 const CHECKPOINT_MS = 5 * 60 * 1000;
+/** How many inherited leases a new primary schedules in one slice. */
+const SLICE_LEASES = 1000;
 
 interface Lease {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
-  /** Infinity on a member that is not primary. */
+  /** On the lease clock. Valid only while the lease is scheduled, so read it through `#expiryMs`. */
   expiryMs: number;
-  /** When an expired lease is to be reported (again). */
-  reportMs: number;
-  checkpointMs: number;
-  isRevoked: boolean;
+  expiryPosition: number;
+  checkpointPosition: number;
   /** Those that are attached. Undefined: there has been none. */
   keys: LargeMap<true> | undefined;
   /** Since somebody asked first. */
@@ -67,8 +68,12 @@ export class Lessor {
   readonly #leases = new IdMap<Lease>();
   /** Also of keys whose lease does not exist: a restored snapshot may hold such. */
   readonly #leaseByKey = new LargeMap<LeaseId>();
-  readonly #expiries = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.reportMs));
-  readonly #checkpoints = new ExpiryQueue<Lease>((lease) => (lease.isRevoked ? undefined : lease.checkpointMs));
+  readonly #expiries = new ExpiryQueue<"expiryPosition", Lease>("expiryPosition");
+  readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
+  #spreader = new ExpirySpreader(0);
+  #promotedMs = 0;
+  /** How far the lease clock is behind the monotonic clock. It stops while the primary cannot receive renewals. */
+  #pausedMs = 0;
   #isPrimary = false;
   #isChanging = false;
 
@@ -93,7 +98,7 @@ export class Lessor {
   load(row: Uint8Array): void {
     const { id, ttlSeconds, remainingTtlSeconds } = decodeLease(row);
     const lease = newLease(id, Math.max(ttlSeconds, this.#options.minTtlSeconds), remainingTtlSeconds);
-    this.#leases.set(id, lease);
+    this.#add(lease);
     this.#options.sizes.added(rowBytes(lease));
   }
 
@@ -105,8 +110,11 @@ export class Lessor {
     const lease = newLease(id, Math.max(ttlSeconds, this.#options.minTtlSeconds), 0);
     // What may fail comes first: an entry that cannot be applied changes nothing.
     const [row, size] = [encodeLease(lease), rowBytes(lease)];
-    this.#leases.set(id, lease);
-    if (this.#isPrimary) this.#schedule(lease, nowMs);
+    this.#add(lease);
+    if (this.#isPrimary) {
+      this.#restart(lease, nowMs);
+      this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
+    }
     this.#options.buffer.put("lease", leaseKey(id), row);
     this.#options.sizes.added(size);
     return lease;
@@ -116,12 +124,9 @@ export class Lessor {
   revoke(id: LeaseId): void {
     const lease = this.#must(id);
     for (const key of lease.keys?.keys() ?? []) this.#leaseByKey.delete(key);
-    lease.isRevoked = true;
     this.#leases.delete(id);
-    if (this.#isPrimary) {
-      this.#expiries.forget();
-      this.#checkpoints.forget();
-    }
+    this.#expiries.remove(lease);
+    this.#checkpoints.remove(lease);
     this.#options.buffer.delete("lease", leaseKey(id));
     this.#options.sizes.removed(rowBytes(lease));
   }
@@ -138,8 +143,11 @@ export class Lessor {
     // Nothing can fail any more, as with `grant`.
     for (const { lease, remainingTtlSeconds, row } of noted) {
       if (persistCheckpoints) buffer.put("lease", leaseKey(lease.id), row);
+      if (this.#isPrimary) {
+        this.#inherit(lease);
+        this.#checkpoints.schedule(lease, nowMs + CHECKPOINT_MS);
+      }
       lease.remainingTtlSeconds = remainingTtlSeconds;
-      if (this.#isPrimary) lease.checkpointMs = nowMs + CHECKPOINT_MS;
     }
     return noted.length === checkpoints.length;
   }
@@ -201,38 +209,46 @@ export class Lessor {
     this.#isChanging = false;
   }
 
-  /** This member leads now: every lease gets its time anew, plus `extendMs` for what the election took. */
+  /**
+   * Makes this member the primary. Every lease restarts, and gets `extendMs` more for the election. A lease cannot expire
+   * until it is scheduled, so the caller must call `scheduleSlice` for as long as `hasUnscheduled` is true.
+   */
   promote(nowMs: number, extendMs: number): void {
+    this.demote();
     this.#isPrimary = true;
-    const leases = [...this.#leases.values()];
-    for (const lease of leases) setExpiry(lease, nowMs + leftSeconds(lease) * 1000 + extendMs);
-    for (const [lease, expiryMs] of spreadExpiries(leases)) setExpiry(lease, expiryMs);
-    for (const lease of leases) lease.checkpointMs = nowMs + CHECKPOINT_MS;
-    this.#expiries.reset(leases);
-    this.#checkpoints.reset(leases);
+    this.#promotedMs = nowMs;
+    this.#pausedMs = 0;
+    this.#spreader = new ExpirySpreader(nowMs + extendMs);
+    this.scheduleSlice();
+  }
+
+  get hasUnscheduled(): boolean {
+    return this.#isPrimary && this.#expiries.unscheduled !== undefined;
+  }
+
+  /** Schedules some of the leases that existed at the promotion. */
+  scheduleSlice(): void {
+    for (let i = 0; i < SLICE_LEASES && this.hasUnscheduled; i++) this.#inherit(must(this.#expiries.unscheduled));
   }
 
   /** This member leads no more: nothing expires here. */
   demote(): void {
     this.#isPrimary = false;
-    for (const lease of this.#leases.values()) setExpiry(lease, Infinity);
-    this.#expiries.reset([]);
-    this.#checkpoints.reset([]);
+    this.#expiries.unscheduleAll();
+    this.#checkpoints.unscheduleAll();
   }
 
   /** The primary could not hear renewals for so long: that time does not count. */
   postpone(byMs: number): void {
-    if (!this.#isPrimary) return;
-    // Their entries in the queue move when they come up.
-    for (const lease of this.#leases.values()) setExpiry(lease, lease.expiryMs + byMs);
+    this.#pausedMs += byMs;
   }
 
   renew(id: LeaseId, nowMs: number): Renewal {
     if (!this.#isPrimary) return { kind: "not-primary" };
     const lease = this.#leases.get(id);
     if (!lease) return { kind: "unknown" };
-    if (lease.expiryMs <= nowMs) return { kind: "expired" };
-    setExpiry(lease, nowMs + lease.ttlSeconds * 1000);
+    if (this.#expiryMs(lease) <= nowMs) return { kind: "expired" };
+    this.#restart(lease, nowMs);
     return { kind: "renewed", ttlSeconds: lease.ttlSeconds, hadCheckpoint: lease.remainingTtlSeconds > 0 };
   }
 
@@ -240,42 +256,53 @@ export class Lessor {
   remainingMs(id: LeaseId, nowMs: number): number | undefined {
     const lease = this.#leases.get(id);
     if (!lease) return undefined;
-    return this.#isPrimary ? Math.max(0, lease.expiryMs - nowMs) : leftSeconds(lease) * 1000;
+    return this.#isPrimary ? Math.max(0, this.#expiryMs(lease) - nowMs) : leftSeconds(lease) * 1000;
   }
 
   /** Leases to revoke now, the earliest first; each is reported again some seconds later until it is gone. */
   expired(nowMs: number, limit: number): readonly LeaseId[] {
-    const due = this.#expiries.takeDue(nowMs, limit);
-    for (const lease of due) {
-      lease.reportMs = nowMs + RETRY_MS;
-      this.#expiries.add(lease, lease.reportMs);
-    }
-    return due.map(({ id }) => id);
+    return this.#expiries.takeDue(nowMs - this.#pausedMs, limit, RETRY_MS).map(({ id }) => id);
   }
 
   /** Long leases whose remaining time is worth an entry in the log now. */
   checkpoints(nowMs: number, limit: number): readonly Checkpoint[] {
-    const due = this.#checkpoints.takeDue(nowMs, limit);
-    for (const lease of due) {
-      lease.checkpointMs = nowMs + CHECKPOINT_MS;
-      this.#checkpoints.add(lease, lease.checkpointMs);
-    }
-    return due
-      .map((lease) => ({ lease, left: Math.ceil((lease.expiryMs - nowMs) / 1000) }))
+    return this.#checkpoints
+      .takeDue(nowMs, limit, CHECKPOINT_MS)
+      .map((lease) => ({ lease, left: Math.ceil((this.#expiryMs(lease) - nowMs) / 1000) }))
       .filter(({ lease, left }) => left > 0 && left < lease.ttlSeconds)
       .map(({ lease, left }) => ({ id: lease.id, remainingTtlSeconds: left }));
   }
 
   /** All leases, soonest expiry first. */
-  list(): Slices<readonly LeaseRecord[]> {
-    return sortInSlices([...this.#leases.values()], (a, b) => byExpiry(a, b) || Number(a.id - b.id));
+  *list(): Slices<readonly LeaseRecord[]> {
+    const byExpiry = (a: Lease, b: Lease): number => (this.#isPrimary ? a.expiryMs - b.expiryMs : 0);
+    for (; this.hasUnscheduled; yield) this.scheduleSlice();
+    return yield* sortInSlices(this.#expiries.items.slice(), (a, b) => byExpiry(a, b) || Number(a.id - b.id));
   }
 
-  #schedule(lease: Lease, nowMs: number): void {
-    setExpiry(lease, nowMs + lease.ttlSeconds * 1000);
-    lease.checkpointMs = nowMs + CHECKPOINT_MS;
-    this.#expiries.add(lease, lease.reportMs);
-    this.#checkpoints.add(lease, lease.checkpointMs);
+  #add(lease: Lease): void {
+    this.#leases.set(lease.id, lease);
+    this.#expiries.add(lease);
+    this.#checkpoints.add(lease);
+  }
+
+  /** When a lease expires, on the monotonic clock. Only the primary may call it. */
+  #expiryMs(lease: Lease): number {
+    this.#inherit(lease);
+    return lease.expiryMs + this.#pausedMs;
+  }
+
+  /** Schedules a lease that existed at the promotion, unless that has been done. */
+  #inherit(lease: Lease): void {
+    if (this.#expiries.isScheduled(lease)) return;
+    lease.expiryMs = this.#spreader.nextExpiryMs(leftSeconds(lease));
+    this.#expiries.schedule(lease, lease.expiryMs);
+    this.#checkpoints.schedule(lease, this.#promotedMs + CHECKPOINT_MS);
+  }
+
+  #restart(lease: Lease, nowMs: number): void {
+    lease.expiryMs = nowMs - this.#pausedMs + lease.ttlSeconds * 1000;
+    this.#expiries.schedule(lease, lease.expiryMs);
   }
 
   #must(id: LeaseId): Lease {
@@ -291,26 +318,15 @@ function newLease(id: LeaseId, ttlSeconds: number, remainingTtlSeconds: number):
     ttlSeconds,
     remainingTtlSeconds,
     expiryMs: Infinity,
-    reportMs: Infinity,
-    checkpointMs: Infinity,
-    isRevoked: false,
+    expiryPosition: 0,
+    checkpointPosition: 0,
     keys: undefined,
     verdicts: undefined,
   };
 }
 
-function setExpiry(lease: Lease, expiryMs: number): void {
-  lease.expiryMs = expiryMs;
-  lease.reportMs = expiryMs;
-}
-
 function leftSeconds(lease: Lease): number {
   return lease.remainingTtlSeconds > 0 ? lease.remainingTtlSeconds : lease.ttlSeconds;
-}
-
-function byExpiry(a: Lease, b: Lease): number {
-  // Infinity minus itself is no number.
-  return a.expiryMs === b.expiryMs ? 0 : a.expiryMs - b.expiryMs;
 }
 
 /** For the accounting of sizes; must be the same when the lease comes and goes, so checkpoints do not count. */

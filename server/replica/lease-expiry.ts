@@ -17,8 +17,7 @@ import type { Replica } from "../volume/replica.ts";
 /** How often expired leases are looked for, and how many may be revoked each time: 1000 a second (etcd's lessor). */
 const EXPIRY_TICK_MS = 500;
 const REVOKES_PER_TICK = 500;
-/** Remaining TTLs are written down this often, so many in one entry (feature LeaseCheckpoint). */
-const CHECKPOINT_MS = 5 * 60 * 1000;
+/** How many remaining TTLs one tick may write to the log (feature LeaseCheckpoint). */
 const CHECKPOINTS_PER_ENTRY = 1000;
 /** How long what was committed may take to be applied before a lease is looked at (etcd's applyTimeout). */
 const APPLY_TIMEOUT_MS = 1000;
@@ -55,7 +54,7 @@ export interface LeaseExpiryOptions {
 /** Expires leases on the leader. Other members forward keep-alives and TTL requests to the leader. */
 export class LeaseExpiry {
   readonly #options: LeaseExpiryOptions;
-  readonly #timers: Timer[] = [];
+  readonly #timer: Timer;
   /** When the leases got their time anew. */
   #promotedMs = 0;
   readonly #tallies: NodeTallies;
@@ -66,22 +65,14 @@ export class LeaseExpiry {
     options.leadership.onChange(() => {
       this.onLeadership();
     });
-    this.#timers.push(
-      options.clock.every(EXPIRY_TICK_MS, () => {
-        this.#revokeExpired();
-      }),
-    );
-    if (options.hasCheckpoints) {
-      this.#timers.push(
-        options.clock.every(CHECKPOINT_MS, () => {
-          this.#checkpoint();
-        }),
-      );
-    }
+    this.#timer = options.clock.every(EXPIRY_TICK_MS, () => {
+      this.#revokeExpired();
+      if (options.hasCheckpoints) this.#checkpoint();
+    });
   }
 
   stop(): void {
-    for (const timer of this.#timers) timer.cancel();
+    this.#timer.cancel();
   }
 
   /** The new leader gives every lease its full time again, plus an election: nobody could renew meanwhile. */
@@ -91,7 +82,17 @@ export class LeaseExpiry {
     if (leadership.isLeader && !lessor.isPrimary) {
       this.#promotedMs = clock.monotonicMs();
       lessor.promote(this.#promotedMs, electionTimeoutMs);
+      void this.#scheduleInherited();
     } else if (!leadership.isLeader && lessor.isPrimary) lessor.demote();
+  }
+
+  async #scheduleInherited(): Promise<void> {
+    const { replica, workQueue } = this.#options;
+    const { lessor } = replica.machine;
+    while (lessor.hasUnscheduled) {
+      await workQueue.next();
+      lessor.scheduleSlice();
+    }
   }
 
   /** A leader could hear no renewals since a moment: that time does not count. */

@@ -5,7 +5,6 @@ import { WriteBuffer } from "../../../server/backend/write-buffer.ts";
 import { atOnce } from "../../../server/base/slices.ts";
 import { Lessor } from "../../../server/lease/lessor.ts";
 import { decodeLease, encodeLease, leaseKey } from "../../../server/lease/lease-record.ts";
-import { spreadExpiries } from "../../../server/lease/spread-expiries.ts";
 
 let buffer: WriteBuffer;
 let lessor: Lessor;
@@ -121,7 +120,7 @@ describe("expiry", () => {
     expect(lessor.remainingMs(1n, 10_000)).toBe(8000);
     expect(lessor.expired(17_999, 10)).toEqual([]);
     expect(lessor.expired(18_000, 10)).toEqual([1n]);
-    expect(lessor.expired(28_000, 10)).toEqual([2n, 1n]);
+    expect(lessor.expired(28_000, 10)).toEqual([1n, 2n]);
     lessor.demote();
     lessor.postpone(8000);
     expect(lessor.remainingMs(1n, 0)).toBe(10_000);
@@ -140,22 +139,35 @@ describe("expiry", () => {
   });
 
   test("leases that were all refreshed at once do not expire within one second", () => {
-    const moved = spreadExpiries(Array.from({ length: 2000 }, () => ({ expiryMs: 5000 })));
-    const all = [...Array.from({ length: 750 }, () => 5000), ...moved.map(([, expiryMs]) => expiryMs)];
-    expect(all.filter((at) => at === 5000)).toHaveLength(750);
-    expect(all.filter((at) => at === 6000)).toHaveLength(750);
-    expect(all.filter((at) => at === 7000)).toHaveLength(500);
+    for (let id = 1n; id <= 2000n; id++) lessor.grant(id, 5, 0);
+    lessor.promote(0, 0);
+    while (lessor.hasUnscheduled) lessor.scheduleSlice();
+    expect([4999, 5000, 6000, 7000].map((nowMs) => lessor.expired(nowMs, 2000).length)).toEqual([0, 750, 750, 500]);
+  });
+
+  test("a new primary schedules its leases in slices, and serves all of them meanwhile", () => {
+    for (let id = 1n; id <= 3000n; id++) lessor.grant(id, 10 + Number(id), 0);
+    lessor.promote(0, 1000);
+    lessor.postpone(500);
+    expect(lessor.remainingMs(2000n, 0)).toBe(2_011_500);
+    expect(lessor.renew(2500n, 0).kind).toBe("renewed");
+    for (const id of [1n, 2999n]) lessor.revoke(id);
+    lessor.grant(5000n, 2, 0);
+    expect(lessor.hasUnscheduled).toBe(true);
+    const listed = atOnce(lessor.list()).map(({ id }) => id);
+    expect([listed.length, listed[0], listed[1]]).toEqual([2999, 5000n, 2n]);
+    expect(lessor.expired(1e9, 5000)).toEqual(listed);
   });
 
   test("the queue agrees with a list that is searched, whatever is granted, renewed and revoked", () => {
-    const id = fc.bigInt({ min: 1n, max: 6n });
+    const id = fc.bigInt({ min: 1n, max: 20n });
     const step = fc.oneof(
       fc.record({ kind: fc.constant("grant" as const), id, ttl: fc.integer({ min: 2, max: 9 }) }),
       fc.record({ kind: fc.constantFrom("renew" as const, "revoke" as const), id, ttl: fc.constant(0) }),
       fc.record({ kind: fc.constant("wait" as const), id, ttl: fc.integer({ min: 0, max: 5 }) }),
     );
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
+      fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
         const tested = newLessor();
         tested.promote(0, 0);
         const due = new Map<bigint, { at: number; readonly ttl: number }>();

@@ -323,3 +323,12 @@ test.each([
     expect(await Promise.race([setup.keeper.renew(id, MEMBER_ITSELF), settle().then(() => "waits")])).toBe(outcome);
   },
 );
+
+test("a new leader schedules and checkpoints all of many leases", async () => {
+  const setup = setUp({}, { hasCheckpoints: true, workQueue: { next: () => Promise.resolve() } as WorkQueue });
+  for (let id = 1n; id <= 2500n; id++) setup.machine.machine.lessor.grant(id, 3600, 0);
+  lead(setup);
+  await settle();
+  setup.clock.advance(302_000);
+  expect(setup.proposed.map(({ leaseCheckpoint }) => leaseCheckpoint?.checkpoints?.length)).toEqual([1000, 1000, 500]);
+});
