@@ -46,6 +46,7 @@ export class WatchStream {
     },
   };
   #isClosed = false;
+  #isNotifyingProgress = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
   /** Resolves when the client is gone; rejects with a bug. */
@@ -76,7 +77,8 @@ export class WatchStream {
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
     this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
       const stop = node.tallies.start(node.tallies.watchSending.progressSeconds);
-      this.#notifyProgress();
+      // Notifications would pile up for a client that does not read.
+      if (this.#queue.takesEvents && !this.#isNotifyingProgress) this.#notifyProgress(this.#watches.values());
       stop();
     });
   }
@@ -183,13 +185,19 @@ export class WatchStream {
     this.#unsynced.delete(watch);
   }
 
-  #notifyProgress(): void {
-    // They would pile up for a client that does not read.
-    if (!this.#queue.takesEvents) return;
-    for (const watch of this.#watches.values()) {
+  /** Runs in slices, because one stream may have hundreds of thousands of watchers. */
+  #notifyProgress(watches: Iterator<Watcher>): void {
+    this.#isNotifyingProgress = false;
+    if (this.#isClosed) return;
+    const pace = new Pace();
+    for (let next = watches.next(); !next.done; next = watches.next()) {
+      const watch = next.value;
       if (watch.wantsProgress && !watch.isFresh && watch.handle?.isSynced)
         this.#queue.push({ watchId: watch.voice.id });
       watch.isFresh = false;
+      if (!pace.isDue()) continue;
+      this.#isNotifyingProgress = true;
+      return this.#node.clock.nextTurn(() => this.#notifyProgress(watches));
     }
   }
 }

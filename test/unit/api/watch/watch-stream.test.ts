@@ -283,12 +283,26 @@ test("the watchers of a client that is gone are removed in many turns, and nothi
   await expect.poll(() => state.removed).toBe(WATCHERS);
 });
 
+async function passProgressInterval(clock: ManualClock): Promise<void> {
+  clock.advance(67_000);
+  for (let slice = 0; slice < 10; slice++) await new Promise(setImmediate);
+}
+
 test("notices of progress do not pile up for a client that does not read", async () => {
   const { clock, sent, read } = watchedStream({ progressNotify: true });
-  clock.advance(100 * 60_000);
+  for (let tick = 0; tick < 100; tick++) await passProgressInterval(clock);
   read();
   await new Promise(setImmediate);
   await expect.poll(() => sent.length).toBeGreaterThan(WATCHERS);
   for (let before = 0; before < sent.length; await new Promise(setImmediate)) before = sent.length;
   expect(sent.length).toBeLessThan(30 * WATCHERS);
+});
+
+test("periodic progress reaches every watcher of a large stream, in slices", async () => {
+  const { clock, state } = watchedStream({ progressNotify: true });
+  // New watchers skip the first interval.
+  await passProgressInterval(clock);
+  clock.advance(67_000);
+  expect(state.asked).toBeLessThan(WATCHERS / 4);
+  await expect.poll(() => state.asked).toBe(WATCHERS);
 });
