@@ -37,15 +37,6 @@ export class Heap<T> {
     return first;
   }
 
-  /** Replaces everything; O(n log n). */
-  reset(items: readonly T[]): void {
-    // A sorted array is a heap.
-    this.#items = items.toSorted((a, b) => {
-      if (this.#isBefore(a, b)) return -1;
-      return this.#isBefore(b, a) ? 1 : 0;
-    });
-  }
-
   #sink(item: T): void {
     const items = this.#items;
     const half = items.length >> 1;
