@@ -21,6 +21,7 @@ export const SUITES = {
   "list-times": "test/integration/list-times.ts",
   "login-time": "test/integration/login-time.ts",
   membership: "test/integration/membership.ts",
+  "memory-limit": "test/integration/memory-limit.ts",
   mixin: "test/integration/mixin.ts",
   "operator-idle": "test/integration/operator-idle.ts",
   permits: "test/integration/permits.ts",

@@ -51,7 +51,8 @@ export const CLUSTER_REASONS = {
   ForeignMember: "the member list contains a member that is not a pod of this cluster",
   RemovedMember: "a pod holds the data of a member that was removed",
   ClusterIDMismatch: "a member belongs to another cluster than the others",
-  NoSpace: "a member's database has reached spec.server.quotaBackendBytes, so writes are rejected",
+  NoSpace:
+    "a member's database has reached spec.server.quotaBackendBytes or the memory limit of its key index, so writes are rejected",
   StepFailed: "a step failed; the operator retries",
   ApplyingObjects: "the cluster's objects are being created or updated",
   ObjectRefused:

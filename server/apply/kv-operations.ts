@@ -82,10 +82,11 @@ export function* deleteRange(
   request: DeleteRangeRequest,
   pace: Pace,
 ): Slices<Deferred<DeleteRangeResponse>> {
-  const deleted = yield* txn.deleteRange(keyRange(request.key, request.rangeEnd), pace);
+  const changesBefore = txn.changes.length;
+  const deleted = yield* txn.deleteRange(keyRange(request.key, request.rangeEnd), pace, request.prevKv);
   const header = revisionHeader(txn.currentRevision);
-  if (!request.prevKv || deleted.length === 0) {
-    return ready(deletionResponse(header, BigInt(deleted.length)));
+  if (deleted.length === 0) {
+    return ready(deletionResponse(header, BigInt(txn.changes.length - changesBefore)));
   }
   return {
     *make() {

@@ -1,5 +1,6 @@
 import type { PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
+import type { IndexMemory } from "./index-memory.ts";
 import type { Operation } from "./operation.ts";
 
 /** etcd's estimates (storage/quota.go). */
@@ -13,13 +14,15 @@ export function quotaCost(operation: Operation): number {
   return operation.kind === "lease-grant" ? LEASE_COST : 0;
 }
 
-/** The limit of the database's size. */
+/** The limits on the database's size and on the memory of its index. */
 export class Quota {
   readonly #sizes: SizeAccounting;
   readonly #quotaBytes: number;
+  readonly #memory: IndexMemory;
 
-  /** 0 or less: no limit. */
-  constructor(sizes: SizeAccounting, quotaBytes: number) {
+  /** A `quotaBytes` of 0 or less disables only the limit on the size. */
+  constructor(sizes: SizeAccounting, quotaBytes: number, memory: IndexMemory) {
+    this.#memory = memory;
     this.#sizes = sizes;
     this.#quotaBytes = quotaBytes;
   }
@@ -29,6 +32,7 @@ export class Quota {
   }
 
   hasRoomFor(operation: Operation): boolean {
+    if (this.#memory.isFull) return quotaCost(operation) === 0;
     if (this.#quotaBytes <= 0) return true;
     const cost = quotaCost(operation);
     return cost === 0 || this.#sizes.dbSize + cost < this.#quotaBytes;

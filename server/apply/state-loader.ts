@@ -8,12 +8,14 @@ import { readUint64 } from "../backend/uint64.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 import type { MvccLoader } from "../mvcc/mvcc-loader.ts";
 import { decodeRevision } from "../backend/revision.ts";
+import { ATTACHED_KEY_BYTES } from "../lease/lease-memory.ts";
 import type { Lessor } from "../lease/lessor.ts";
 import type { AuthStore } from "../auth/auth-store.ts";
 import type { Membership } from "../cluster/membership.ts";
 import type { StorageVersion } from "../cluster/storage-version.ts";
 import type { Alarms } from "./alarms.ts";
 import type { FailedEntries } from "./failed-entries.ts";
+import type { IndexMemory } from "./index-memory.ts";
 
 /** Where a loaded store stands. */
 export interface RecoveredState {
@@ -33,6 +35,7 @@ export interface LoadTargets {
   readonly auth: AuthStore;
   readonly sizes: SizeAccounting;
   readonly failedEntries: FailedEntries;
+  readonly indexMemory: IndexMemory;
 }
 
 /** `writtenDbSize`: what the store's own row says of its size; 0 without one. */
@@ -64,6 +67,18 @@ export class StateLoader {
     this.#keys.indexPage(page);
   }
 
+  /**
+   * Throws if the rows so far do not fit in memory. A saved index may hold versions that the finished compaction at
+   * `compactedRevision` has deleted, so those are dropped first.
+   */
+  checkMemory(compactedRevision: Revision): void {
+    const { indexMemory } = this.#targets;
+    const pendingBytes = this.#keys.leases.size * ATTACHED_KEY_BYTES;
+    if (indexMemory.fitsLoaded(pendingBytes)) return;
+    this.#keys.compact(compactedRevision);
+    indexMemory.checkLoaded(pendingBytes);
+  }
+
   /** The same for rows that come by bucket, as those of a snapshot. */
   bucketRow(bucket: AnyBucket, key: Uint8Array, value: Uint8Array): void {
     const { lessor, membership, alarms, auth, failedEntries } = this.#targets;
@@ -85,6 +100,7 @@ export class StateLoader {
         if (text(key) === text(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
         else if (text(key) === text(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
         else if (text(key) === text(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
+        else if (text(key) === text(PRIVATE_ROWS.memoryAlarm)) this.#targets.indexMemory.loadCausedAlarm();
         return;
       case "auth":
       case "authRoles":
@@ -107,7 +123,10 @@ export class StateLoader {
       unsavedRecords: this.#keys.rows,
       savedRevision: saved?.revision ?? 0,
     });
-    for (const [key, lease] of this.#keys.leases) lessor.attach(key, lease);
+    for (const [key, lease] of this.#keys.leases) {
+      lessor.attach(key, lease);
+      this.#targets.indexMemory.checkLoaded(0);
+    }
     const confState = this.#row(META.confState);
     const version = this.#row(META.storageVersion);
     if (version) storageVersion.load(text(version));

@@ -27,6 +27,7 @@ import { authGuard } from "./auth-guard.ts";
 import { corruptGuard } from "./corrupt-guard.ts";
 import { EntryFailure } from "./entry-failure.ts";
 import { FailedEntries } from "./failed-entries.ts";
+import { IndexMemory } from "./index-memory.ts";
 import { noSpaceGuard } from "./no-space-guard.ts";
 import { operationOf } from "./operation.ts";
 import type { ConfOutcome, Outcome } from "./outcome.ts";
@@ -44,6 +45,8 @@ export interface StateMachineOptions {
   readonly maxLearners: number;
   readonly minLeaseTtlSeconds: number;
   readonly valueCacheBytes: number;
+  /** The memory for the key index, the leases, the value cache and deletions; undefined means no limit. */
+  readonly dataMemoryBytes?: number | undefined;
   readonly persistLeaseCheckpoints: boolean;
   readonly compatibility?: Compatibility | undefined;
   /** Passed in, so that the counters continue when a snapshot replaces this machine. */
@@ -77,6 +80,7 @@ export class StateMachine {
   readonly watchHub = new WatchHub();
   readonly lessor: Lessor;
   readonly mvcc: Mvcc;
+  readonly indexMemory: IndexMemory;
   readonly membership: Membership;
   readonly storageVersion: StorageVersion;
   readonly alarms: Alarms;
@@ -101,12 +105,14 @@ export class StateMachine {
     });
     const { valueCacheBytes: cacheBytes, tallies, compatibility = DEFAULT_COMPATIBILITY } = options;
     this.compatibility = compatibility;
-    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, tallies, compatibility });
+    const cacheShare = (): number => this.indexMemory.cacheShare;
+    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, cacheShare, tallies, compatibility });
+    this.indexMemory = new IndexMemory(this, options.dataMemoryBytes ?? Infinity);
     this.membership = new Membership(buffer, options.maxLearners);
     this.storageVersion = new StorageVersion(buffer, () => this.term, compatibility.release);
     this.alarms = new Alarms(buffer);
     this.auth = new AuthStore(buffer);
-    this.#quota = new Quota(sizes, options.quotaBytes);
+    this.#quota = new Quota(sizes, options.quotaBytes, this.indexMemory);
     this.#apply = this.#chain();
   }
 
@@ -172,7 +178,7 @@ export class StateMachine {
     return yield* readTxn(view, context, request, path);
   }
 
-  /** Whether a request fits in the storage quota. Checked before the request is proposed. */
+  /** Whether a request fits in the storage quota and in memory. Checked before the request is proposed. */
   quotaAllows(request: InternalRaftRequest): boolean {
     return this.#quota.hasRoomFor(operationOf(request));
   }

@@ -63,6 +63,7 @@ export const PRIVATE_ROWS = {
   dbSize: ascii("dbSize"),
   failedEntries: ascii("failedEntries"),
   divergedAt: ascii("divergedAt"),
+  memoryAlarm: ascii("memoryAlarm"),
 } as const;
 
 /** Where a bucket's row lies in the store. */

@@ -12,6 +12,7 @@ import type { SizeAccounting } from "../backend/size-accounting.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { KeyVerdicts } from "./key-verdicts.ts";
+import { LeaseMemory } from "./lease-memory.ts";
 import { decodeLease, encodeLease, leaseKey } from "./lease-record.ts";
 import type { LeaseRecord } from "./lease-record.ts";
 import { ExpirySpreader } from "./expiry-spreader.ts";
@@ -64,6 +65,7 @@ export interface LessorOptions {
  * a lease expires is decided by the primary alone, the leader's lessor. Times are milliseconds of a monotonic clock.
  */
 export class Lessor {
+  readonly memory = new LeaseMemory();
   readonly #options: LessorOptions;
   readonly #leases = new IdMap<Lease>();
   /** Also of keys whose lease does not exist: a restored snapshot may hold such. */
@@ -123,7 +125,9 @@ export class Lessor {
   /** Throws lease-not-found. Its keys are deleted before; what is still attached is let go. */
   revoke(id: LeaseId): void {
     const lease = this.#must(id);
-    for (const key of lease.keys?.keys() ?? []) this.#leaseByKey.delete(key);
+    for (const key of this.namesOf(id)) this.detach(key);
+    if (lease.keys) this.memory.countKeySet(-1);
+    this.memory.countLease(-1);
     this.#leases.delete(id);
     this.#expiries.remove(lease);
     this.#checkpoints.remove(lease);
@@ -190,7 +194,9 @@ export class Lessor {
     this.detach(key);
     this.#leaseByKey.set(key, id);
     const lease = this.#leases.get(id);
+    this.memory.countKey(1, key.length, lease?.keys?.size ?? 0);
     if (!lease) return;
+    if (!lease.keys) this.memory.countKeySet(1);
     (lease.keys ??= new LargeMap()).set(key, true);
     lease.verdicts?.onAttached(key);
   }
@@ -200,7 +206,8 @@ export class Lessor {
     const id = this.#leaseByKey.size === 0 ? undefined : this.#leaseByKey.get(key);
     if (id === undefined) return;
     this.#leaseByKey.delete(key);
-    this.#leases.get(id)?.keys?.delete(key);
+    const keys = this.#leases.get(id)?.keys;
+    this.memory.countKey(-1, key.length, keys?.delete(key) ? keys.size : 0);
   }
 
   *changing(work: Slices<void>): Slices<void> {
@@ -282,6 +289,7 @@ export class Lessor {
 
   #add(lease: Lease): void {
     this.#leases.set(lease.id, lease);
+    this.memory.countLease(1);
     this.#expiries.add(lease);
     this.#checkpoints.add(lease);
   }

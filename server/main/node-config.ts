@@ -1,6 +1,6 @@
 import type { Config } from "../config/config.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
-import { defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../memory/limits.ts";
+import { dataMemoryBytes, defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { callersMs } from "./listeners/early-peers.ts";
@@ -48,6 +48,7 @@ export function nodeConfig(config: Config): NodeConfig {
     corruptCheckMs: config.corruptCheckTimeMs > 0 ? config.corruptCheckTimeMs : undefined,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : undefined,
     valueCacheBytes: config.valueCacheBytes || defaultValueCacheBytes(memoryBytes, hasMemoryLimit()),
+    dataMemoryBytes: dataMemoryBytes(memoryBytes),
     flushLimits: flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit),
     responseBudgetBytes,
     maxResponseBytes,

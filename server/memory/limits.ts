@@ -37,6 +37,32 @@ export function maxLogBytes(memoryBytes: number, hasMemoryLimit: boolean): numbe
   return Math.min(memoryBytes / 16, hasMemoryLimit ? Infinity : 32 * MIB);
 }
 
+/** What the process needs whatever it stores: Node, the program, V8's young generation and LevelDB's buffers. */
+const BASE_BYTES = 96 * MIB;
+
+/**
+ * Returns the memory for data, which `IndexMemory` divides among the key index, the leases, the value cache and deletions
+ * in progress. An eighth of the memory is left for the Raft log and for clients.
+ */
+export function dataMemoryBytes(memoryBytes: number): number {
+  return Math.max((memoryBytes * 7) / 8 - BASE_BYTES, memoryBytes / 4);
+}
+
+/**
+ * The part of the memory for data at which the index raises NOSPACE. Deletions need the rest, because they make the index
+ * grow until the next compaction. A follower also holds two indexes while it installs a snapshot.
+ */
+export const INDEX_SHARE = 1 / 2;
+/** A live key counts as at least this much, so that deleting every key cannot double the index. */
+export const MIN_LIVE_KEY_BYTES = 80;
+/** A request may always use this much for its deletions. */
+export const MIN_DELETION_BYTES = 4 * MIB;
+
+/** Estimates the peak memory for deleting keys in one revision, from staging them until LevelDB has written them. */
+export function deletionBytes(keys: number, keyLength: number): number {
+  return keys * (600 + 5 * keyLength);
+}
+
 /** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */
 export const MAX_PEER_HANDSHAKE_BYTES = 32 * MIB;
 

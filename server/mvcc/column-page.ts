@@ -10,6 +10,8 @@ const ALL_FREE = 0xffffffff;
 const NUMBERS = 3;
 /** Numbers of a key that fit into 32 bits: end of its bytes, mark, rowBytes. */
 const WORDS = 3;
+/** One block's part of a page. */
+export const COLUMN_BYTES = BLOCK_KEYS * (NUMBERS * 8 + WORDS * 4 + 1);
 
 /**
  * Memory for the columns of some blocks. They share few large arrays, since an array costs the garbage collector
@@ -57,6 +59,8 @@ export class ColumnPage {
 
 /** The pages of one index. */
 export class ColumnPages {
+  /** The memory of all blocks, which they keep up to date. Free places do not count, because new blocks take them first. */
+  blockBytes = 0;
   /** Those with free places; full ones are known to their blocks alone. */
   readonly #open = new Set<ColumnPage>();
 

@@ -4,7 +4,7 @@ import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { markOf } from "../backend/revision.ts";
 import { integer } from "../base/integer.ts";
-import { BLOCK_KEYS } from "./column-page.ts";
+import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
 import { keyVersion } from "./key-version.ts";
 import type { KeyVersion } from "./key-version.ts";
@@ -17,6 +17,8 @@ const LEAST_SPARE = 1024;
 /** Up to so many bytes a loop copies faster than a call. */
 const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
+/** The columns, and what V8 and the allocator hold for a block, its array and its entry in the tree. */
+const FIXED_BYTES = COLUMN_BYTES + 448;
 
 /**
  * Some keys that follow each other, with their versions, in typed arrays: a leaf of the index. An object for each
@@ -36,14 +38,21 @@ export class KeyBlock {
   #prefix: ByteString = "";
   #bytes: Uint8Array = NO_BYTES;
   #past: PastVersions | undefined;
+  #countedBytes = 0;
 
   constructor(pages: ColumnPages) {
     this.#pages = pages;
     ({ page: this.#page, place: this.#place } = pages.take());
+    this.#account();
   }
 
   get count(): number {
     return this.#count;
+  }
+
+  /** The memory of this block. */
+  get bytes(): number {
+    return FIXED_BYTES + this.#prefix.length + this.#bytes.length + (this.#past?.bytes ?? 0);
   }
 
   get isFull(): boolean {
@@ -156,6 +165,7 @@ export class KeyBlock {
       this.#word(ROW_BYTES + slot),
     );
     this.#write(slot, version);
+    this.#account();
   }
 
   /** Cuts the block in two: gives the keys from `position` on to a new block after this one. */
@@ -178,13 +188,20 @@ export class KeyBlock {
     const kept = this.#slots().filter(isKept);
     if (kept.length < this.#count) this.#load(this, kept);
     else this.#past = this.#past?.trimmed();
+    this.#account();
   }
 
   /** The block has left the index. */
   unlink(): void {
     if (this.previous) this.previous.next = this.next;
     if (this.next) this.next.previous = this.previous;
+    this.#account(0);
     this.#pages.release(this.#page, this.#place);
+  }
+
+  #account(bytes = this.bytes): void {
+    this.#pages.blockBytes += bytes - this.#countedBytes;
+    this.#countedBytes = bytes;
   }
 
   #write(slot: number, version: KeyVersion): void {
@@ -225,6 +242,7 @@ export class KeyBlock {
     this.#prefix = prefix;
     this.#count = slots.length;
     this.#past = past;
+    this.#account();
   }
 
   #copyColumns(slot: number, page: ColumnPage, place: number, to: number): void {
@@ -252,6 +270,7 @@ export class KeyBlock {
     }
     this.#bytes = bytes;
     this.#prefix = prefix;
+    this.#account();
   }
 
   /** The first key comes after a full block, and more like those of that one are likely to follow. */

@@ -31,6 +31,10 @@ export class KeyIndex implements KeyHistory {
     return this.#block.keyOf(this.#slot);
   }
 
+  get keyLength(): number {
+    return this.#block.keyLength(this.#slot);
+  }
+
   get isAlive(): boolean {
     return !this.#block.isTombstone(this.#slot);
   }

@@ -23,8 +23,8 @@ export interface LoadedMvcc {
   readonly savedRevision: Revision;
 }
 
-/** No limit: nobody is served yet. */
-const COMPACTED_AT_ONCE = Number.MAX_SAFE_INTEGER;
+/** Limits the dropped versions that are in memory as objects. */
+const COMPACTED_AT_ONCE = 1000;
 
 /** Rebuilds the index from the rows of bucket `key`, given in order. */
 export class MvccLoader {
@@ -58,12 +58,13 @@ export class MvccLoader {
     }
   }
 
-  /** After the last row: the saved index does not know of the compactions that were finished after it. */
+  /** The saved index does not know of the compactions that were finished after it. */
   compact(revision: Revision): void {
-    const dropped: KeyVersion[] = [];
-    for (let from: ByteString | undefined = ""; from !== undefined;)
+    for (let from: ByteString | undefined = ""; from !== undefined;) {
+      const dropped: KeyVersion[] = [];
       from = this.#index.compact(from, revision, COMPACTED_AT_ONCE, dropped);
-    for (const { rowBytes } of dropped) this.#sizes.removed(rowBytes);
+      for (const { rowBytes } of dropped) this.#sizes.removed(rowBytes);
+    }
   }
 
   /** The row key begins at `position` of `key`. */

@@ -43,6 +43,8 @@ export interface MvccParts {
   readonly leases: KeyLeases;
   readonly compatibility: Compatibility;
   readonly cacheBytes: number;
+  /** The part of `cacheBytes` that the cache may use now. */
+  readonly cacheShare?: () => number;
   readonly tallies?: MvccTallies | undefined;
 }
 
@@ -65,11 +67,19 @@ export class Mvcc implements RangeView, RecordCache {
   #savedRows = 0;
   #savedRevision: Revision = 0;
 
-  constructor({ buffer, sizes, leases, cacheBytes, compatibility, tallies = new MvccTallies() }: MvccParts) {
+  constructor({
+    buffer,
+    sizes,
+    leases,
+    cacheBytes,
+    cacheShare,
+    compatibility,
+    tallies = new MvccTallies(),
+  }: MvccParts) {
     this.compatibility = compatibility;
     this.#buffer = buffer;
     this.#sizes = sizes;
-    this.#cache = new ValueCache(cacheBytes);
+    this.#cache = new ValueCache(cacheBytes, cacheShare);
     this.#tallies = tallies;
     this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, tallies };
   }

@@ -7,6 +7,8 @@ import { keyVersion } from "./key-version.ts";
 const STRIDE = 5;
 /** Versions that there is room for at first. */
 const MIN_ROOM = 4;
+/** The regions, and what V8 and the allocator hold for this object and its two arrays. */
+const FIXED_BYTES = 8 * BLOCK_KEYS + 640;
 
 /**
  * The versions of a block's keys before their newest ones, oldest first, in one array: each key has a region whose
@@ -15,13 +17,18 @@ const MIN_ROOM = 4;
 export class PastVersions {
   /** Of each slot: the version in the array that its region starts with; then how many it holds. */
   readonly #regions = new Uint32Array(2 * BLOCK_KEYS);
-  #numbers: Float64Array;
+  /** 32 bits wide until a number needs more. That halves the memory of the history, and of deleting keys. */
+  #numbers: Uint32Array | Float64Array;
   #used = 0;
   /** Of what is used, the room of regions that their keys have left. */
   #left = 0;
 
-  constructor(room: number = MIN_ROOM) {
-    this.#numbers = new Float64Array(room * STRIDE);
+  constructor(room: number = MIN_ROOM, isWide = false) {
+    this.#numbers = numbersFor(room, isWide);
+  }
+
+  get bytes(): number {
+    return FIXED_BYTES + this.#numbers.byteLength;
   }
 
   count(slot: number): number {
@@ -31,6 +38,8 @@ export class PastVersions {
   push(slot: number, main: Revision, mark: number, createRevision: Revision, version: number, rowBytes: number): void {
     const count = this.count(slot);
     if ((count & (count - 1)) === 0) this.#enlarge(slot);
+    const isNarrow = main >>> 0 === main && createRevision >>> 0 === createRevision && version >>> 0 === version;
+    if (!isNarrow && !this.#isWide) this.#numbers = new Float64Array(this.#numbers);
     const at = this.#offset(slot, count);
     const numbers = this.#numbers;
     numbers[at] = main;
@@ -85,7 +94,7 @@ export class PastVersions {
     let room = 0;
     for (let i = 0; i < slots.length; i++) room += roomFor(this.count(slots[i] as number));
     if (room === 0) return undefined;
-    const copy = new PastVersions(room);
+    const copy = new PastVersions(room, this.#isWide);
     for (let i = 0; i < slots.length; i++) copy.#take(i, this, slots[i] as number);
     return copy;
   }
@@ -96,6 +105,10 @@ export class PastVersions {
     for (let slot = 0; slot < BLOCK_KEYS; slot++) room += roomFor(this.count(slot));
     if (room === 0) return undefined;
     return room * STRIDE * 2 < this.#numbers.length && room >= MIN_ROOM ? this.of(ALL_SLOTS) : this;
+  }
+
+  get #isWide(): boolean {
+    return this.#numbers instanceof Float64Array;
   }
 
   #take(slot: number, source: PastVersions, sourceSlot: number): void {
@@ -123,14 +136,15 @@ export class PastVersions {
   /** Moves all to a new array that has `room` to spare, and some more; regions that were left may go by the way. */
   #grow(room: number): void {
     const needed = this.#used + room;
-    const size = needed + Math.min(needed, Math.max(needed >> 2, BLOCK_KEYS));
+    // Deleting a range adds exactly one version for each key, so the size stops there once.
+    const size = needed <= BLOCK_KEYS ? Math.min(2 * needed, BLOCK_KEYS) : needed + Math.max(needed >> 2, BLOCK_KEYS);
     if (this.#left * 4 < this.#used) {
-      const numbers = new Float64Array(size * STRIDE);
+      const numbers = numbersFor(size, this.#isWide);
       numbers.set(this.#numbers);
       this.#numbers = numbers;
       return;
     }
-    const packed = new PastVersions(size - this.#left);
+    const packed = new PastVersions(size - this.#left, this.#isWide);
     for (let slot = 0; slot < BLOCK_KEYS; slot++) packed.#take(slot, this, slot);
     this.#regions.set(packed.#regions);
     this.#numbers = packed.#numbers;
@@ -148,4 +162,8 @@ const ALL_SLOTS = Array.from({ length: BLOCK_KEYS }, (_, slot) => slot);
 /** The smallest power of two that holds so many; 0 for none. */
 function roomFor(count: number): number {
   return count < 2 ? count : 2 ** (32 - Math.clz32(count - 1));
+}
+
+function numbersFor(versions: number, isWide: boolean): Uint32Array | Float64Array {
+  return isWide ? new Float64Array(versions * STRIDE) : new Uint32Array(versions * STRIDE);
 }

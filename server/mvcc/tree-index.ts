@@ -12,6 +12,9 @@ import type { KeyVersion } from "./key-version.ts";
 
 /** Children of an inner node, at most. */
 const WIDTH = 64;
+/** A block that a compaction leaves with so few keys gives them to a neighbor, if it is small enough to copy. */
+const SPARSE_KEYS = BLOCK_KEYS / 4;
+const MAX_MERGED_BYTES = 16 * 1024;
 
 /** `keys[i]` is not above any key of `children[i + 1]` and above all keys of `children[i]`. */
 interface Inner {
@@ -36,6 +39,8 @@ export class TreeIndex implements HistoryIndex {
   readonly #pages = new ColumnPages();
   #root: Node = new KeyBlock(this.#pages);
   #aliveCount = 0;
+  /** The total length of the keys in inner nodes. */
+  #separatorBytes = 0;
   /** Where a key belongs that `get` did not find: it is likely to be added next. */
   #missing: { readonly key: ByteString; readonly block: KeyBlock; readonly position: number } | undefined;
   /** What `get` found last: it is likely to be asked for again, to be written. */
@@ -45,6 +50,11 @@ export class TreeIndex implements HistoryIndex {
   /** Keys that have a value now. */
   get aliveCount(): number {
     return this.#aliveCount;
+  }
+
+  /** The memory of the index. */
+  get bytes(): number {
+    return this.#pages.blockBytes + this.#separatorBytes;
   }
 
   /** The handle is good until a key comes to the index or leaves it. */
@@ -147,7 +157,11 @@ export class TreeIndex implements HistoryIndex {
   }
 
   #insertInto(node: Node, key: ByteString, version: KeyVersion): Split | undefined {
-    if (node instanceof KeyBlock) return insertIntoBlock(node, key, version);
+    if (node instanceof KeyBlock) {
+      const split = insertIntoBlock(node, key, version);
+      this.#separatorBytes += split?.key.length ?? 0;
+      return split;
+    }
     const at = upperBound(node.keys, key);
     const split = this.#insertInto(node.children[at] as Node, key, version);
     if (!split) return undefined;
@@ -160,13 +174,25 @@ export class TreeIndex implements HistoryIndex {
   #clean(block: KeyBlock, emptied: ReadonlySet<number>): void {
     this.#missing = undefined;
     this.#foundKey = undefined;
-    if (emptied.size < block.count) block.retain((slot) => !emptied.has(slot));
-    else if (block === this.#root) this.#root = new KeyBlock(this.#pages);
-    else this.#removeBlock(block);
+    if (emptied.size === block.count) return this.#removeBlock(block);
+    block.retain((slot) => !emptied.has(slot));
+    if (emptied.size > 0 && block.count <= SPARSE_KEYS && block.bytes <= MAX_MERGED_BYTES) this.#merge(block);
+  }
+
+  /** A block's columns have a fixed size, so deleting scattered keys would free almost no memory without this. */
+  #merge(block: KeyBlock): void {
+    const histories = Array.from({ length: block.count }, (_, position) => {
+      const history = new KeyIndex(block, block.slotAt(position));
+      if (history.isAlive) this.#aliveCount--;
+      return { key: history.key, versions: history.versionsBetween(-Infinity, Infinity) };
+    });
+    this.#removeBlock(block);
+    for (const { key, versions } of histories) for (const version of versions) this.add(key, this.get(key), version);
   }
 
   #removeBlock(block: KeyBlock): void {
-    this.#removeFrom(this.#root, block.keyAt(0));
+    if (block === this.#root) this.#root = new KeyBlock(this.#pages);
+    else this.#removeFrom(this.#root, block.keyAt(0));
     block.unlink();
     let root = this.#root;
     while (!(root instanceof KeyBlock) && root.children.length === 1) root = must(root.children[0]);
@@ -179,7 +205,8 @@ export class TreeIndex implements HistoryIndex {
     const at = upperBound(node.keys, key);
     if (!this.#removeFrom(node.children[at] as Node, key)) return false;
     node.children.splice(at, 1);
-    node.keys.splice(Math.max(at - 1, 0), 1);
+    const [separator = ""] = node.keys.splice(Math.max(at - 1, 0), 1);
+    this.#separatorBytes -= separator.length;
     return node.children.length === 0;
   }
 }

@@ -23,6 +23,7 @@ const DECAY = 7 / 8;
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
+  readonly #share: () => number;
   #young: Generation;
   #old: Generation;
   /** How much the misses have added to the size of a generation. */
@@ -31,7 +32,9 @@ export class ValueCache {
   /** The number of generations that have begun since the last read. */
   #unreadGenerations = Infinity;
 
-  constructor(maxBytes: number) {
+  /** `share` returns the part of `maxBytes` that the cache may use now. */
+  constructor(maxBytes: number, share: () => number = () => 1) {
+    this.#share = share;
     this.#maxGenerationBytes = maxBytes / 2;
     this.#young = new Generation(this.#maxGenerationBytes);
     this.#old = new Generation(0);
@@ -83,7 +86,7 @@ export class ValueCache {
   }
 
   get #generationBytes(): number {
-    const bytes = Math.min(this.#maxGenerationBytes, FIRST_GENERATION_BYTES + this.#growthBytes);
+    const bytes = Math.min(this.#maxGenerationBytes * this.#share(), FIRST_GENERATION_BYTES + this.#growthBytes);
     return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SHARE;
   }
 

@@ -45,14 +45,20 @@ const NO_VALUE = new Uint8Array();
  */
 class Deletion implements Change {
   readonly name: ByteString;
-  readonly version: KeyVersion;
   readonly record: Uint8Array;
+  readonly #main: Revision;
+  readonly #sub: number;
 
   constructor(name: ByteString, main: Revision, sub: number) {
     this.name = name;
     this.record = encodeTombstone(bytesOf(name));
+    this.#main = main;
+    this.#sub = sub;
+  }
+
+  get version(): KeyVersion {
     const rowBytes = TOMBSTONE_BYTES + this.record.length;
-    this.version = { main, sub, isTombstone: true, createRevision: 0, version: 0, rowBytes };
+    return { main: this.#main, sub: this.#sub, isTombstone: true, createRevision: 0, version: 0, rowBytes };
   }
 
   get key(): Uint8Array {
@@ -185,11 +191,11 @@ export class WriteTxn implements RangeView {
     return known?.isAlive ? this.#delete(name, known.newest()) : undefined;
   }
 
-  /** Stages the deletion of a range. Returns the deleted versions in key order. */
-  *deleteRange(range: KeyRange, pace: Pace): Slices<readonly KeyVersion[]> {
+  /** Stages the deletion of a range. Returns the deleted versions in key order if `wantsVersions`, and otherwise none. */
+  *deleteRange(range: KeyRange, pace: Pace, wantsVersions = false): Slices<readonly KeyVersion[]> {
     if (range.isSingle) {
       const deleted = this.deleteKey(bytesOf(range.from), range.from);
-      return deleted ? [deleted] : [];
+      return deleted && wantsVersions ? [deleted] : [];
     }
     this.#operations++;
     this.#deletes++;
@@ -203,7 +209,9 @@ export class WriteTxn implements RangeView {
       rest = index.scan(rest, SLICE_KEYS, (history) => {
         const key = history.isAlive ? history.key : undefined;
         units += keyUnits(key?.length ?? 0);
-        if (key !== undefined) deleted.push(this.#delete(key, history.newest()));
+        if (key === undefined) return;
+        const version = this.#delete(key, history.newest());
+        if (wantsVersions) deleted.push(version);
       });
       if (pace.isDue(units)) yield;
     }

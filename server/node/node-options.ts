@@ -57,6 +57,8 @@ export interface NodeConfig {
   /** How often the leader compares the hashes of finished compactions; undefined: never. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
+  /** The memory for the key index, the leases, the value cache and deletions; undefined means no limit. */
+  readonly dataMemoryBytes?: number | undefined;
   readonly flushLimits?: FlushLimits;
   /** The memory that large responses may use together until they are sent. */
   readonly responseBudgetBytes: number;

@@ -317,6 +317,7 @@ export class NodeRuntime {
   #makeReactions(): FactReactions {
     const { clock, logger } = this.#world;
     return new FactReactions({
+      replica: this.#recovered.replica,
       selfId: this.#recovered.selfId,
       clock,
       logger,

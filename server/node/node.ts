@@ -136,7 +136,7 @@ export class Node {
     return this.#parts.propose(command, caller, asker);
   }
 
-  /** Whether a write fits in the storage quota, judged by this member's database size. */
+  /** Whether a write fits in the storage quota and in memory, judged by this member's own sizes. */
   quotaAllows(request: InternalRaftRequest): boolean {
     return this.machine.quotaAllows(request);
   }

@@ -74,6 +74,7 @@ function machineOptions(config: NodeConfig): Omit<StateMachineOptions, "memberId
     // etcd's minimum: a lease must survive an election.
     minLeaseTtlSeconds: Math.ceil((1.5 * config.tickMs * config.electionTicks) / 1000),
     valueCacheBytes: config.valueCacheBytes,
+    dataMemoryBytes: config.dataMemoryBytes,
     persistLeaseCheckpoints: config.persistLeaseCheckpoints,
   };
 }

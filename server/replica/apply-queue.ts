@@ -127,7 +127,7 @@ export class ApplyQueue {
           applied.advanceTo(entry.index);
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
-        if (flusher.isOverfull) await flusher.flush();
+        if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush) await flusher.flush();
         if (++sinceLook < CLOCK_EVERY) continue;
         sinceLook = 0;
         if (this.#batchSlice.isOver) await this.#batchSlice.next();

@@ -4,6 +4,8 @@ import type { Fact } from "../apply/outcome.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
+import { AlarmType } from "../proto/gen/rpc_pb.js";
+import type { Replica } from "../volume/replica.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { Logins } from "./logins.ts";
 import type { Command } from "./command.ts";
@@ -13,6 +15,7 @@ const REMOVED_GRACE_MS = 1000;
 
 export interface FactReactionsOptions {
   readonly selfId: NodeId;
+  readonly replica: Replica;
   readonly log: Pick<Log, "addMember" | "updateMember" | "removeMember">;
   readonly compactor: Compactor;
   readonly logins: Logins;
@@ -39,14 +42,23 @@ export class FactReactions {
 
   /** Asks the cluster to refuse what would need more space. */
   raiseNoSpace(): void {
-    const { selfId, logger, propose } = this.#options;
+    const { selfId, replica, logger, propose } = this.#options;
+    const { indexMemory } = replica.machine;
+    if (indexMemory.isFull && !indexMemory.hasCausedAlarm) {
+      indexMemory.setCausedAlarm(true);
+      logger.warn("the key index has reached its memory limit; raising NOSPACE", {
+        "index-memory-bytes": indexMemory.bytes,
+        "index-memory-limit-bytes": indexMemory.limitBytes,
+        remedy: "raise the member's memory limit, or delete keys and compact; then run etcdctl alarm disarm",
+      });
+    }
     propose({ alarm: { action: 1, memberID: selfId, alarm: 1 } }).catch((error: unknown) => {
       logger.warn("failed to raise alarm", { alarm: "NOSPACE", error: String(error) });
     });
   }
 
   #on(fact: Fact): void {
-    const { log, compactor, logins, logger, onClusterVersion } = this.#options;
+    const { selfId, replica, log, compactor, logins, logger, onClusterVersion } = this.#options;
     switch (fact.kind) {
       case "member-added":
         log.addMember(fact.member);
@@ -62,6 +74,10 @@ export class FactReactions {
         break;
       case "quota-exceeded":
         this.raiseNoSpace();
+        break;
+      case "alarm-cleared":
+        if (fact.alarm.memberID === selfId && fact.alarm.alarm === AlarmType.NOSPACE)
+          replica.machine.indexMemory.setCausedAlarm(false);
         break;
       case "cluster-version-changed":
         logger.info("updated cluster version", { from: fact.previous, to: fact.version });
@@ -86,7 +102,6 @@ export class FactReactions {
       case "lease-granted":
       case "lease-revoked":
       case "alarm-raised":
-      case "alarm-cleared":
         break;
     }
   }

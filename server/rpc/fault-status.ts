@@ -40,6 +40,7 @@ export const faultStatus = {
   "request-too-large": [Code.INVALID_ARGUMENT, "etcdserver: request is too large"],
   // The words of grpc-go, which sends 2 GiB at most.
   "response-too-large": [Code.RESOURCE_EXHAUSTED, "grpc: trying to send message larger than max"],
+  "deletion-too-large": [Code.RESOURCE_EXHAUSTED, "etcdserver: deletion is too large"],
   // etcd's own table lists it under a client-side error by mistake, so it goes out as Unknown.
   "too-many-requests": [Code.UNKNOWN, "etcdserver: too many requests"],
   "root-user-not-exist": [Code.FAILED_PRECONDITION, "etcdserver: root user does not exist"],

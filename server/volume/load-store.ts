@@ -1,8 +1,8 @@
 import type { Store, StoreRange, StoreRow } from "../backend/store.ts";
 import type { RecoveredState } from "../apply/state-loader.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
-import { ALL_BUCKETS, bucketRange } from "../backend/buckets.ts";
-import { encodeRevision } from "../backend/revision.ts";
+import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../backend/buckets.ts";
+import { decodeRevision, encodeRevision } from "../backend/revision.ts";
 import { OWN_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
 /** Bytes of rows taken in one turn of the event loop while a store is loaded: as many as LevelDB reads at a time. */
@@ -10,12 +10,15 @@ const LOAD_SLICE_BYTES = 256 * 1024;
 
 /**
  * Fills a fresh machine with a store's rows, in order: our own first, then etcd's buckets. Of the records those that the saved
- * index knows are left out.
+ * index knows are left out. Throws an ExplainedError if the index does not fit in memory.
  */
 export async function loadStore(store: Store, machine: StateMachine): Promise<RecoveredState> {
   const loader = machine.loader();
+  const [finished] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
+  const compactedRevision = (finished && decodeRevision(finished)?.main) ?? -1;
   const takeRow = ([key, value]: StoreRow): void => {
     loader.row(key, value);
+    loader.checkMemory(compactedRevision);
   };
   await eachRow(store, OWN_ROWS, takeRow);
   const saved = await usableSavedIndex(store);
@@ -25,6 +28,7 @@ export async function loadStore(store: Store, machine: StateMachine): Promise<Re
   }
   await eachRow(store, pageRange(saved), ([, page]) => {
     loader.indexPage(page);
+    loader.checkMemory(compactedRevision);
   });
   const after = bucketRange("key", encodeRevision(saved.revision + 1, 0, false));
   await eachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, takeRow);

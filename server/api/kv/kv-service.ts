@@ -1,4 +1,5 @@
-import { checkTxnPermitted } from "../../apply/key-permissions.ts";
+import { checkDeletionSize, deletesRange } from "../../apply/deletion-size.ts";
+import { checkDeletePermitted, checkTxnPermitted } from "../../apply/key-permissions.ts";
 import { isReadOnly } from "../../apply/txn.ts";
 import type { Caller } from "../../auth/caller.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
@@ -7,6 +8,7 @@ import { readRange } from "../../mvcc/range-answer.ts";
 import type { Node } from "../../node/node.ts";
 import type {
   CompactionResponse,
+  DeleteRangeRequest,
   DeleteRangeResponse,
   KV,
   PutResponse,
@@ -50,9 +52,10 @@ export function kvService(
       checkPut(request);
       return write<PutResponse>(node, access, call, { put: request });
     },
-    deleteRange(request, call) {
+    async deleteRange(request, call) {
       refuseOnLearner(node);
       checkDeleteRange(request);
+      if (deletesRange(request)) await admitDeletion(node, access, call, request);
       return write<DeleteRangeResponse>(node, access, call, { deleteRange: request });
     },
     async txn(request, call) {
@@ -60,6 +63,7 @@ export function kvService(
       const check = node.read(checkTxn(request, limits.maxTxnOps), call);
       if (check) await check;
       if (isReadOnly(request)) return timed(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
+      if (deletesRange(request)) await admitDeletion(node, access, call, request);
       return write<TxnResponse>(node, access, call, { txn: request });
     },
     async compact(request, call) {
@@ -70,6 +74,24 @@ export function kvService(
       return response;
     },
   };
+}
+
+/** Rejects a deletion that does not fit in memory. Only a caller that may delete the keys learns their number. */
+async function admitDeletion(
+  node: Node,
+  access: Access,
+  call: CallContext,
+  request: DeleteRangeRequest | TxnRequest,
+): Promise<void> {
+  const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
+  try {
+    await node.read(checkDeletionSize(node.machine, request), call);
+  } catch (error) {
+    if (!caller) throw error;
+    if ("rangeEnd" in request) checkDeletePermitted(node.machine, caller, request);
+    else checkTxnPermitted(node.machine, caller, request);
+    throw error;
+  }
 }
 
 /** Runs a range read and records its duration. */

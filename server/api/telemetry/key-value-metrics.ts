@@ -1,6 +1,7 @@
 import type { Node } from "../../node/node.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
 import type { Metrics } from "../../ports/metrics.ts";
+import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import { registerRows, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the key-value store's metrics: operation counts, sizes, revisions, compaction, hashing and watchers. */
@@ -23,6 +24,7 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
     ],
     gauges: [
       ...sizes(node),
+      ...indexMemory(node),
       [
         "etcd_debugging_mvcc_db_compaction_last",
         "The unix time of the last db compaction. Resets to 0 on start.",
@@ -103,4 +105,30 @@ function sizes(node: Node): readonly MetricRow[] {
     ],
     ["etcd_debugging_auth_revision", "The current revision of auth store.", () => node.machine.auth.revision],
   ];
+}
+
+function indexMemory(node: Node): readonly MetricRow[] {
+  return [
+    [
+      "kvorum_index_memory_bytes",
+      "Memory that counts for the key index and the leases.",
+      () => node.machine.indexMemory.bytes,
+    ],
+    [
+      "kvorum_index_memory_limit_bytes",
+      "The value of kvorum_index_memory_bytes at which this member raises the NOSPACE alarm.",
+      () => node.machine.indexMemory.limitBytes,
+    ],
+    [
+      "kvorum_index_memory_alarm",
+      "1 if this member has a NOSPACE alarm that memory caused, and otherwise 0.",
+      () => Number(hasMemoryAlarm(node)),
+    ],
+  ];
+}
+
+function hasMemoryAlarm({ machine, selfId }: Node): boolean {
+  // A snapshot from the leader includes the alarm, but not its cause.
+  const isMemory = machine.indexMemory.hasCausedAlarm || machine.indexMemory.isFull;
+  return isMemory && machine.alarms.list(AlarmType.NOSPACE).some(({ memberID }) => memberID === selfId);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../../../server/memory/limits.ts";
+import { dataMemoryBytes, defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../../../server/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 
@@ -29,4 +29,8 @@ test.each([
 
 test("the Raft log in memory grows with a container limit, but not with the size of the machine", () => {
   expect([maxLogBytes(4096 * MIB, true), maxLogBytes(65_536 * MIB, false)]).toEqual([256 * MIB, 32 * MIB]);
+});
+
+test("the memory for data leaves room for the process, and is at least a quarter of a small limit", () => {
+  expect([96, 256, 512].map((memory) => dataMemoryBytes(memory * MIB) / MIB)).toEqual([24, 128, 352]);
 });

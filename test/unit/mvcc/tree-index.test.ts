@@ -265,3 +265,19 @@ test("a scan visits fewer keys the longer they are, and one at least", () => {
   const rest = index.scan(ALL, 10, (history) => seen.push(history.key));
   expect([seen, rest?.from]).toEqual([["a".repeat(100_000)], "b".repeat(100_000)]);
 });
+
+test("a history stays exact when its revisions outgrow 32 bits", () => {
+  const index = new TreeIndex();
+  const versions = Array.from({ length: 200 }, (_, n) => ({
+    main: 2 ** 32 - 20 + n,
+    sub: 0,
+    isTombstone: false,
+    createRevision: 2 ** 32 - 20,
+    version: n + 1,
+    rowBytes: 30,
+  }));
+  for (const version of versions) index.add("key", index.get("key"), version);
+  expect(index.get("key")?.versionsBetween(0, Infinity)).toEqual(versions);
+  index.compact("", 2 ** 32 + 170, 1000, []);
+  expect(index.get("key")?.versionsBetween(0, Infinity)).toEqual(versions.slice(190));
+});

@@ -81,7 +81,7 @@ function available(observation: Observation): Update {
     ({ process }) => process.kind === "Running" && process.errors.some((error) => error.includes("NOSPACE")),
   );
   if (full) {
-    const message = `${full.name} has reached spec.server.quotaBackendBytes: compact and defragment, or increase the quota, then run etcdctl alarm disarm`;
+    const message = `${full.name} has reached spec.server.quotaBackendBytes or the memory limit of its key index: compact and defragment, or increase the quota or the memory, then run etcdctl alarm disarm`;
     return { type, status: "False", reason: "NoSpace", message };
   }
   if (readers.length > 0) {

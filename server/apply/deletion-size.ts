@@ -1,0 +1,79 @@
+import { DomainError } from "../base/domain-error.ts";
+import { keyUnits, Pace } from "../base/pace.ts";
+import type { Slices } from "../base/slices.ts";
+import { deletionBytes } from "../memory/limits.ts";
+import { keyRange, type KeyRange } from "../mvcc/key-range.ts";
+import type { TreeIndex } from "../mvcc/tree-index.ts";
+import type { DeleteRangeRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
+import type { StateMachine } from "./state-machine.ts";
+
+const SLICE_KEYS = 5000;
+
+/** Whether a request may delete more keys than it names. */
+export function deletesRange(request: DeleteRangeRequest | TxnRequest): boolean {
+  if ("rangeEnd" in request) return request.rangeEnd.length > 0;
+  return request.success.some(opDeletesRange) || request.failure.some(opDeletesRange);
+}
+
+/**
+ * Throws deletion-too-large if a request's deletions do not fit in this member's free memory. Call it before proposing.
+ * A committed entry cannot be refused, and one that exhausts the memory would be replayed at every start.
+ */
+export function* checkDeletionSize(
+  { mvcc, indexMemory }: StateMachine,
+  request: DeleteRangeRequest | TxnRequest,
+): Slices<void> {
+  const size = yield* sizeOf(mvcc.index, request, new Pace());
+  // Ranges may overlap, but no key is deleted twice.
+  const keys = Math.min(size.keys, mvcc.keyCount);
+  if (keys === 0) return;
+  const maxKeys = Math.floor((indexMemory.freeBytes * size.keys) / size.bytes);
+  if (keys <= Math.max(1, maxKeys)) return;
+  const detail =
+    `the request would delete ${keys} keys, and the member has memory to delete ${maxKeys} at once; ` +
+    "delete smaller ranges and compact, or raise the member's memory limit";
+  throw new DomainError("deletion-too-large", { detail });
+}
+
+interface Size {
+  keys: number;
+  bytes: number;
+}
+
+function opDeletesRange({ request }: RequestOp): boolean {
+  return (request.case === "requestDeleteRange" || request.case === "requestTxn") && deletesRange(request.value);
+}
+
+function* sizeOf(index: TreeIndex, request: DeleteRangeRequest | TxnRequest, pace: Pace): Slices<Size> {
+  if ("rangeEnd" in request) return yield* rangeSize(index, keyRange(request.key, request.rangeEnd), pace);
+  const success = yield* branchSize(index, request.success, pace);
+  const failure = yield* branchSize(index, request.failure, pace);
+  return success.bytes > failure.bytes ? success : failure;
+}
+
+function* branchSize(index: TreeIndex, ops: readonly RequestOp[], pace: Pace): Slices<Size> {
+  const size: Size = { keys: 0, bytes: 0 };
+  for (const { request } of ops) {
+    if (pace.isDue()) yield;
+    if (request.case !== "requestDeleteRange" && request.case !== "requestTxn") continue;
+    const { keys, bytes } = yield* sizeOf(index, request.value, pace);
+    size.keys += keys;
+    size.bytes += bytes;
+  }
+  return size;
+}
+
+function* rangeSize(index: TreeIndex, range: KeyRange, pace: Pace): Slices<Size> {
+  const size: Size = { keys: 0, bytes: 0 };
+  for (let rest: KeyRange | undefined = range; rest;) {
+    let units = 0;
+    rest = index.scan(rest, SLICE_KEYS, ({ isAlive, keyLength }) => {
+      units += keyUnits(keyLength);
+      if (!isAlive) return;
+      size.keys++;
+      size.bytes += deletionBytes(1, keyLength);
+    });
+    if (pace.isDue(units)) yield;
+  }
+  return size;
+}

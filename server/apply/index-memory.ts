@@ -1,0 +1,99 @@
+import { PRIVATE, PRIVATE_ROWS } from "../backend/buckets.ts";
+import type { WriteBuffer } from "../backend/write-buffer.ts";
+import { ExplainedError } from "../base/explained-error.ts";
+import type { Lessor } from "../lease/lessor.ts";
+import { deletionBytes, INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
+import type { Mvcc } from "../mvcc/mvcc.ts";
+
+/** Leases are on V8's heap, which may use only half of the memory. A start must give up before the heap is full. */
+const LOADED_LEASE_WEIGHT = 1.5;
+/** However large the index is, the value cache keeps this part of its limit. */
+const MIN_CACHE_SHARE = 1 / 8;
+/** Rows that wait for a flush may use this part of the free memory. */
+const BUFFER_SHARE = 1 / 4;
+
+interface IndexMemoryParts {
+  readonly mvcc: Mvcc;
+  readonly lessor: Lessor;
+  readonly buffer: WriteBuffer;
+}
+
+/**
+ * Divides a member's memory for data among the key index with the leases, the value cache, and deletions in progress.
+ * Every figure costs O(1). They differ between members, so none of them may decide what an entry changes.
+ */
+export class IndexMemory {
+  readonly #parts: IndexMemoryParts;
+  readonly #dataBytes: number;
+  /** The member raises NOSPACE when `bytes` reaches this. */
+  readonly limitBytes: number;
+  #hasCausedAlarm = false;
+
+  constructor(parts: IndexMemoryParts, dataBytes: number) {
+    this.#parts = parts;
+    this.#dataBytes = dataBytes;
+    this.limitBytes = dataBytes * INDEX_SHARE;
+  }
+
+  /** The memory of the index and the leases, including what must stay free to delete them. */
+  get bytes(): number {
+    const { mvcc, lessor } = this.#parts;
+    const indexBytes = Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES);
+    const { bytes, reservedKeys, meanKeyLength } = lessor.memory;
+    return indexBytes + bytes + deletionBytes(reservedKeys, meanKeyLength);
+  }
+
+  get isFull(): boolean {
+    return this.bytes >= this.limitBytes;
+  }
+
+  /** The part of its limit that the value cache may use. It shrinks once the index is half full. */
+  get cacheShare(): number {
+    return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.bytes / this.limitBytes)));
+  }
+
+  /** How much the deletions of one request may use until they are flushed. */
+  get freeBytes(): number {
+    const { mvcc, lessor } = this.#parts;
+    return Math.max(MIN_DELETION_BYTES, this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes);
+  }
+
+  /** Whether applying must wait for a flush, so that large deletions do not add up. */
+  get needsFlush(): boolean {
+    const bytes = deletionBytes(this.#parts.buffer.activeRows, 0);
+    return bytes > MIN_DELETION_BYTES && bytes > this.freeBytes * BUFFER_SHARE;
+  }
+
+  /** Whether memory caused this member's NOSPACE alarm. It is stored, because the index is smaller after a restart. */
+  get hasCausedAlarm(): boolean {
+    return this.#hasCausedAlarm;
+  }
+
+  setCausedAlarm(hasCaused: boolean): void {
+    if (hasCaused === this.#hasCausedAlarm) return;
+    this.#hasCausedAlarm = hasCaused;
+    if (hasCaused) this.#parts.buffer.put(PRIVATE, PRIVATE_ROWS.memoryAlarm, Uint8Array.of(1));
+    else this.#parts.buffer.delete(PRIVATE, PRIVATE_ROWS.memoryAlarm);
+  }
+
+  loadCausedAlarm(): void {
+    this.#hasCausedAlarm = true;
+  }
+
+  /** Whether the part of a store that has been loaded fits. `pendingBytes` is for keys that are not attached yet. */
+  fitsLoaded(pendingBytes: number): boolean {
+    const { mvcc, lessor } = this.#parts;
+    return mvcc.index.bytes + (lessor.memory.bytes + pendingBytes) * LOADED_LEASE_WEIGHT <= this.#dataBytes;
+  }
+
+  /** Throws unless `fitsLoaded`, so that the member explains itself before the kernel kills it. */
+  checkLoaded(pendingBytes: number): void {
+    if (this.fitsLoaded(pendingBytes)) return;
+    const { mvcc, lessor } = this.#parts;
+    throw new ExplainedError(
+      `the key index does not fit in memory: the first ${mvcc.keyCount} keys and ${lessor.leaseCount} leases fill the ` +
+        `${Math.round(this.#dataBytes / 2 ** 20)} MiB that this member has for data; ` +
+        "raise its memory limit and start it again",
+    );
+  }
+}

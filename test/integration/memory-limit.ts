@@ -1,0 +1,166 @@
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../support/cluster.ts";
+import { bytes } from "../support/etcd-client.ts";
+import { MemoryCgroup } from "../support/memory-cgroup.ts";
+import { serverBinary } from "../support/server-binary.ts";
+import { Verdicts } from "../support/verdicts.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const HELP = `npm run suite -- memory-limit [options]
+
+Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, deletes all keys in the largest
+ranges that the member accepts, compacts, and writes again. The kernel must never kill the member. Needs root and cgroup v1.
+
+  --mib N        the memory limit (default 256)
+  --key-bytes N  the length of a key (default 45)
+  --leases       attach each 100 keys to a lease
+`;
+
+const { values } = parseArgs({
+  options: {
+    mib: { type: "string", default: "256" },
+    "key-bytes": { type: "string", default: "45" },
+    leases: { type: "boolean", default: false },
+    help: { type: "boolean", default: false },
+  },
+});
+if (values.help) {
+  console.log(HELP);
+  process.exit(0);
+}
+
+const SMALLEST_MIB = 128;
+const KEYS_PER_TXN = 100;
+const WRITERS = 4;
+const TIMEOUT_MS = 120_000;
+const VALUE = new Uint8Array(64);
+const verdicts = new Verdicts();
+
+await verdicts.conclude(() =>
+  withMember(Number(values.mib), async (member) => {
+    await restart(member);
+    const keys = await fill(member);
+    await waitUntil("the metric names memory", async () => (await metric(member, "alarm")) === 1 || undefined);
+    await member.logged("the key index has reached its memory limit");
+    await passed(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
+
+    await member.stop();
+    if (Number(values.mib) >= 2 * SMALLEST_MIB) await startsWithTooLittle(member.dataDir);
+    await restart(member);
+    verdicts.check((await metric(member, "alarm")) === 1, "the metric names memory after a restart");
+
+    await deleteBelow(member, keys);
+    await restart(member);
+    await passed(member, "the member starts after a crash during the largest deletion");
+    let requests = 2;
+    while (!(await deleteBelow(member, keys))) requests++;
+    await passed(member, `${requests} requests delete all keys`);
+    await restart(member);
+    await passed(member, "the member starts with every key deleted and nothing compacted");
+
+    await compactAndDisarm(member);
+    verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
+    await passed(member, "the member compacts");
+    const again = await fill(member);
+    verdicts.check(again > keys * 0.9, `the member takes ${again} keys again`);
+  }),
+);
+
+async function withMember(mib: number, run: (member: ClusterMember) => Promise<void>): Promise<void> {
+  using cgroup = new MemoryCgroup(mib);
+  const flags = ["--quota-backend-bytes=-1", "--compaction-sleep-interval=1ms"];
+  const cluster = await Cluster.create({
+    binary: serverBinary("kvorum"),
+    size: 1,
+    flags,
+    wrapper: () => cgroup.wrapper,
+  });
+  try {
+    await run(cluster.member(0));
+  } catch (error) {
+    throw new Error(`the member's log ends with:\n${cluster.member(0).lastLog(5)}`, { cause: error });
+  } finally {
+    await cluster.destroy();
+  }
+}
+
+async function restart(member: ClusterMember): Promise<void> {
+  await member.kill();
+  member.start();
+  await member.ready();
+  await waitUntil("the member serves", () => member.client.status(1000));
+}
+
+function startsWithTooLittle(dataDir: string): Promise<void> {
+  return withMember(SMALLEST_MIB, async (member) => {
+    member.start("--data-dir", dataDir);
+    await member.logged("raise its memory limit");
+    await member.ended();
+    verdicts.check(member.exit === 1, `with ${SMALLEST_MIB} MiB, the member exits and names the remedy`);
+  });
+}
+
+/** Keys sort by their number. The rest of a key shares nothing with its neighbors. */
+function keyOf(n: number): Uint8Array {
+  return bytes(
+    String(n)
+      .padStart(9, "0")
+      .padEnd(Number(values["key-bytes"]), hash("md5", String(n))),
+  );
+}
+
+/** Writes keys until the member refuses, and returns how many were sent. */
+async function fill({ client }: ClusterMember): Promise<number> {
+  let keys = 0;
+  const write = async (): Promise<void> => {
+    try {
+      for (;;) {
+        const lease = values.leases ? (await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS)).ID : 0n;
+        const success = Array.from({ length: KEYS_PER_TXN }, () => ({
+          request: { case: "requestPut" as const, value: { key: keyOf(keys++), value: VALUE, lease } },
+        }));
+        await client.call(KV.method.txn, { success }, TIMEOUT_MS);
+      }
+    } catch (error) {
+      if (!String(error).includes("database space exceeded")) throw error;
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write));
+  return keys;
+}
+
+/** Deletes as many keys as the member accepts in one request, and returns whether that was all of them. */
+async function deleteBelow(member: ClusterMember, end: number): Promise<boolean> {
+  try {
+    await member.client.call(KV.method.deleteRange, { key: keyOf(1), rangeEnd: keyOf(end) }, TIMEOUT_MS);
+    return true;
+  } catch (error) {
+    const [, wanted, allowed] = /would delete (\d+) keys.* delete (\d+) at once/.exec(String(error)) ?? [];
+    if (allowed === undefined) throw error;
+    await deleteBelow(member, end - Number(wanted) + Number(allowed));
+    return false;
+  }
+}
+
+async function compactAndDisarm({ client }: ClusterMember): Promise<void> {
+  // A compaction keeps the deletions at exactly its revision, so the last deletion is a small one.
+  const { header } = await client.call(KV.method.deleteRange, { key: keyOf(0) }, TIMEOUT_MS);
+  await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
+  const { alarms } = await client.call(Maintenance.method.alarm, { action: AlarmAction.GET }, TIMEOUT_MS);
+  for (const { memberID, alarm } of alarms)
+    await client.call(Maintenance.method.alarm, { action: AlarmAction.DEACTIVATE, memberID, alarm }, TIMEOUT_MS);
+}
+
+async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes"): Promise<number> {
+  const text = await (await fetch(`${clientUrl}/metrics`)).text();
+  return Number(new RegExp(`^kvorum_index_memory_${name} (.+)$`, "m").exec(text)?.[1]);
+}
+
+async function passed(member: ClusterMember, sentence: string): Promise<void> {
+  const indexMib = Math.round((await metric(member, "bytes")) / 2 ** 20);
+  const kib = Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${member.pid}/status`, "utf8"))?.[1]);
+  verdicts.check(member.isRunning, `${sentence} (index ${indexMib} MiB, process ${Math.round(kib / 1024)} MiB)`);
+}
