@@ -60,7 +60,7 @@ export const MIN_DELETION_BYTES = 4 * MIB;
 
 /** Estimates the peak memory for deleting keys in one revision, from staging them until LevelDB has written them. */
 export function deletionBytes(keys: number, keyLength: number): number {
-  return keys * (600 + 5 * keyLength);
+  return keys * (600 + 8 * keyLength);
 }
 
 /** The limit for connections to the peer port that are still in their handshake: about 400 ordinary handshakes. */
