@@ -7,7 +7,7 @@ import type { DiskFile } from "../../server/ports/disk.ts";
 import { BboltReader } from "../../server/snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { userKey } from "../../server/snapshot/snapshot-file.ts";
-import { ChangedKeys } from "./changed-keys.ts";
+import { ChangedKeys } from "../../server/snapshot/changed-keys.ts";
 
 /** What a snapshot says about itself. All of it comes from its own bytes, so it belongs to these and no other state. */
 export interface SnapshotFacts {
@@ -119,7 +119,7 @@ async function hashOf(reader: BboltReader, file: DiskFile, history: History, rev
 
 /** Nearly always the first row tells. */
 async function hasLiveKey(reader: BboltReader, file: DiskFile, history: History): Promise<boolean> {
-  if (history.changed.hasLiveKey()) return true;
+  if (history.changed.countLive() > 0) return true;
   for await (const rows of reader.rows("key"))
     if (rows.some(([key, value]) => history.isLive(revisionOf(file, key), value))) return true;
   return false;

@@ -1,3 +1,4 @@
+import { must } from "../base/assert.ts";
 import { compareBytes } from "../base/bytes.ts";
 import type { DiskFile } from "../ports/disk.ts";
 import {
@@ -16,20 +17,14 @@ import { SnapshotError } from "./snapshot-error.ts";
 /** One key with its value; both are views on a page that was read for this row and its neighbours. */
 export type BboltRow = readonly [key: Uint8Array, value: Uint8Array];
 
-/** Where a bucket lies in the file. */
-export interface BucketPlace {
-  readonly name: string;
-  /** Of a small bucket, which has no pages. */
-  readonly rows: readonly BboltRow[];
-  readonly leaves: readonly number[];
-}
-
 /** Page sizes that a file may have been written with, the most likely one first. */
 const PAGE_SIZES = [4096, 8192, 16384, 32768, 65536, 2048, 1024];
 /** A tree is never deeper: four levels hold two million pages. */
 const MAX_DEPTH = 32;
 /** Pages of one tree often follow each other: the read-ahead doubles up to here while they do. */
 const MAX_READ_AHEAD_BYTES = 1024 * 1024;
+/** Rows are returned in slices of about this size, because a promise per page costs more than its rows do. */
+const SLICE_BYTES = 128 * 1024;
 
 /**
  * Reads the buckets of a bbolt file in key order. Only pages that the root leads to are looked at, because the
@@ -39,15 +34,16 @@ const MAX_READ_AHEAD_BYTES = 1024 * 1024;
 export class BboltReader {
   /** Bytes of the database, that is without a trailer. */
   readonly databaseBytes: number;
+  readonly pageBytes: number;
   readonly #file: DiskFile;
   readonly #meta: Meta;
   #readAhead: { start: number; bytes: Uint8Array } = { start: 0, bytes: new Uint8Array() };
-  #readAheadBytes = 0;
-  #isBackwards = false;
+  #hasJumped = false;
 
   private constructor(file: DiskFile, meta: Meta) {
     this.#file = file;
     this.#meta = meta;
+    this.pageBytes = meta.pageBytes;
     this.databaseBytes = meta.pages * meta.pageBytes;
   }
 
@@ -74,47 +70,57 @@ export class BboltReader {
     return names;
   }
 
-  /** The rows of a bucket, a page at a time; none if there is no such bucket. */
+  /** The rows of a bucket, a slice at a time; none if there is no such bucket. */
   async *rows(name: string): AsyncGenerator<readonly BboltRow[]> {
     for await (const bucket of this.#buckets())
       if (bucket.name === name) {
-        for await (const leaf of this.#bucketLeaves(bucket.value)) yield this.#plainRows(leaf);
+        let rows: BboltRow[] = [];
+        let bytes = 0;
+        for await (const leaf of this.#bucketLeaves(bucket.value)) {
+          this.#addRows(leaf, rows);
+          bytes += leaf.sizeBytes;
+          if (bytes < SLICE_BYTES) continue;
+          yield rows;
+          [rows, bytes] = [[], 0];
+        }
+        if (bytes > 0) yield rows;
         return;
       }
   }
 
-  /** Where the leaves of each bucket lie, from left to right; a bucket that lies in the root has its rows there. */
-  async places(): Promise<readonly BucketPlace[]> {
-    const places: BucketPlace[] = [];
-    for await (const { name, value } of this.#buckets()) {
-      const root = getUint64(new DataView(value.buffer, value.byteOffset), 0);
-      const rows: BboltRow[] = [];
-      if (root === 0) for await (const leaf of this.#bucketLeaves(value)) rows.push(...this.#plainRows(leaf));
-      places.push({ name, rows, leaves: root === 0 ? [] : await this.#leafIds(root, 0) });
+  /** The page IDs of a bucket's leaves in key order, a branch at a time. A bucket that is stored inline has none. */
+  async *leafIds(name: string): AsyncGenerator<readonly number[]> {
+    for await (const bucket of this.#buckets()) {
+      const root = getUint64(new DataView(bucket.value.buffer, bucket.value.byteOffset), 0);
+      if (bucket.name === name && root !== 0) yield* this.#leafIds([root], 0);
     }
-    return places;
   }
 
-  /** Reads branches alone, and one leaf below each of them. */
-  async #leafIds(id: number, depth: number): Promise<readonly number[]> {
-    const page = await this.#page(id);
-    if (page.flags === PageFlag.Leaf) return [id];
-    if (depth === MAX_DEPTH) throw this.#broken("the tree is too deep");
-    const children = Array.from({ length: page.count }, (_, i) => page.child(i));
-    const [first, ...others] = children;
-    if (first === undefined || (await this.#page(first)).flags === PageFlag.Leaf) return children;
-    const ids = [...(await this.#leafIds(first, depth + 1))];
-    for (const child of others) for (const leaf of await this.#leafIds(child, depth + 1)) ids.push(leaf);
-    return ids;
+  /** Reads only the branches, and one leaf below each of them. */
+  async *#leafIds(siblings: readonly number[], depth: number): AsyncGenerator<readonly number[]> {
+    if (depth > MAX_DEPTH) throw this.#broken("the tree is too deep");
+    for (const id of siblings) this.#checkRange(id);
+    for (const id of siblings) {
+      const page = await this.#page(id);
+      if (page.flags === PageFlag.Leaf) return yield siblings;
+      const children = Array.from({ length: page.count }, (_, i) => page.child(i));
+      yield* this.#leafIds(children, depth + 1);
+    }
   }
 
-  /** The rows of a leaf, and where it begins. Memory is read ahead of it towards the start of the file. */
-  async leaf(id: number): Promise<{ readonly rows: readonly BboltRow[]; readonly position: number }> {
-    this.#isBackwards = true;
-    const page = await this.#page(id);
-    if (page.flags !== PageFlag.Leaf) throw this.#broken(`page ${id} is not a leaf`);
-    this.#checkAscending(page, undefined);
-    return { rows: this.#plainRows(page), position: id * this.#meta.pageBytes };
+  /** The rows of leaves that lie close together in ascending order. One read fetches them. */
+  async leafRows(ids: readonly number[]): Promise<readonly BboltRow[]> {
+    const first = must(ids[0]);
+    await this.#read(first * this.pageBytes, (must(ids.at(-1)) + 1 - first) * this.pageBytes);
+    const rows: BboltRow[] = [];
+    let last: Uint8Array | undefined;
+    for (const id of ids) {
+      const page = await this.#page(id);
+      if (page.flags !== PageFlag.Leaf) throw this.#broken(`page ${id} is not a leaf`);
+      last = this.#checkAscending(page, last);
+      this.#addRows(page, rows);
+    }
+    return rows;
   }
 
   async *#buckets(): AsyncGenerator<{ readonly name: string; readonly value: Uint8Array }> {
@@ -140,13 +146,11 @@ export class BboltReader {
     yield page;
   }
 
-  #plainRows(leaf: Page): readonly BboltRow[] {
-    const rows: BboltRow[] = [];
+  #addRows(leaf: Page, rows: BboltRow[]): void {
     for (let i = 0; i < leaf.count; i++) {
       if (leaf.rowFlags(i) !== 0) throw this.#broken("nested buckets are not supported");
       rows.push(leaf.row(i));
     }
-    return rows;
   }
 
   /** All leaves below a page from left to right, with their keys checked to ascend throughout. */
@@ -176,7 +180,7 @@ export class BboltReader {
 
   async #page(id: number): Promise<Page> {
     const { pageBytes, pages } = this.#meta;
-    if (id < 2 || id >= pages) throw this.#broken(`page ${id} is out of range`);
+    this.#checkRange(id);
     let bytes = await this.#read(id * pageBytes, pageBytes);
     const header = readPageHeader(new DataView(bytes.buffer, bytes.byteOffset), 0);
     if (header.id !== id) throw this.#broken(`page ${id} has ID ${header.id} in its header`);
@@ -187,24 +191,23 @@ export class BboltReader {
     return new Page(bytes, (reason) => this.#broken(`page ${id}: ${reason}`));
   }
 
+  #checkRange(id: number): void {
+    if (id < 2 || id >= this.#meta.pages) throw this.#broken(`page ${id} is out of range`);
+  }
+
+  /** A single jump, such as to a branch between two runs of leaves, keeps the read-ahead. */
   async #read(position: number, length: number): Promise<Uint8Array> {
     let { start, bytes } = this.#readAhead;
-    const isAhead = position >= start && position + length <= start + bytes.length;
-    if (!isAhead && this.#isBackwards) {
-      start = Math.max(0, position + length - Math.max(length, MAX_READ_AHEAD_BYTES));
-      bytes = await this.#file.read(start, position + length - start);
-      this.#readAhead = { start, bytes };
-      if (start + bytes.length < position + length)
-        throw this.#broken("the file was truncated while it was being read");
-    } else if (!isAhead) {
-      const isNext = position >= start && position <= start + bytes.length;
-      this.#readAheadBytes = isNext ? Math.min(2 * this.#readAheadBytes, MAX_READ_AHEAD_BYTES) : 0;
-      bytes = await this.#file.read(position, Math.max(length, this.#readAheadBytes));
-      this.#readAheadBytes = Math.max(length, this.#readAheadBytes);
+    if (position < start || position + length > start + bytes.length) {
+      const isNext = position >= start && position <= start + bytes.length + this.pageBytes;
+      const aheadBytes = isNext ? Math.min(2 * bytes.length, MAX_READ_AHEAD_BYTES) : 0;
+      const isDetour = !isNext && !this.#hasJumped && length === this.pageBytes;
+      this.#hasJumped = !isNext;
       start = position;
-      this.#readAhead = { start, bytes };
+      bytes = await this.#file.read(position, Math.max(length, aheadBytes));
       if (bytes.length < length) throw this.#broken("the file was truncated while it was being read");
-    }
+      if (!isDetour) this.#readAhead = { start, bytes };
+    } else this.#hasJumped = false;
     return bytes.subarray(position - start, position - start + length);
   }
 
@@ -230,6 +233,10 @@ class Page {
     this.flags = header.flags;
     this.count = header.count;
     if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length) throw broken("the page has too many elements");
+  }
+
+  get sizeBytes(): number {
+    return this.#bytes.length;
   }
 
   rowFlags(i: number): number {

@@ -2,31 +2,60 @@ import type { DiskFile } from "../ports/disk.ts";
 import { BboltReader } from "./bbolt-reader.ts";
 import { readDatabase, type SnapshotRow } from "./snapshot-file.ts";
 
-/** The file is cut off in steps of this size. */
-const CUT_BYTES = 1024 * 1024;
+/** The file is read and truncated in steps of this size. */
+const STEP_BYTES = 512 * 1024;
+
+/** The leaves of a bucket lie in the pages [first, end). A bucket that is stored inline has none. */
+interface BucketSpan {
+  readonly bucket: string;
+  readonly first: number;
+  readonly end: number;
+}
+
+interface LeafMap {
+  readonly spans: readonly BucketSpan[];
+  readonly isLeaf: (id: number) => boolean;
+}
 
 /**
- * All rows of a database that is not needed any more, and cuts the file off behind them: what is made of it needs hardly
- * more room than the file did. That takes leaves in the order of their keys, as we write them; they are read from the last
- * to the first. A file of another order, as etcd's, is read as it is and stays whole.
+ * Reads all rows of a database from its end, and truncates the file as it goes, so that an import needs little more
+ * disk space than the file did. That requires leaves in key order, as Kvorum writes them. Any other file, such as
+ * etcd's, is read in key order and stays whole.
  */
 export async function* drainDatabase(file: DiskFile): AsyncGenerator<readonly SnapshotRow[]> {
   const reader = await BboltReader.open(file);
-  const places = await reader.places();
-  if (!isAscending(places.flatMap(({ leaves }) => leaves))) return yield* readDatabase(file);
-  for (const { name: bucket, rows } of places) yield rows.map(([key, value]) => ({ bucket, key, value }));
-  let end = await file.size();
-  for (const { name: bucket, leaves } of places.toReversed()) {
-    for (const id of leaves.toReversed()) {
-      const { rows, position } = await reader.leaf(id);
+  const map = await mapLeaves(reader);
+  if (!map) return yield* readDatabase(file);
+  for (const { bucket } of map.spans.filter(({ first, end }) => first === end))
+    for await (const rows of reader.rows(bucket)) yield rows.map(([key, value]) => ({ bucket, key, value }));
+  const stepPages = Math.ceil(STEP_BYTES / reader.pageBytes);
+  for (const { bucket, first, end } of map.spans.toReversed()) {
+    for (let to = end; to > first; to -= stepPages) {
+      const from = Math.max(first, to - stepPages);
+      const ids = Array.from({ length: to - from }, (_, i) => from + i).filter(map.isLeaf);
+      if (ids[0] === undefined) continue;
+      const rows = await reader.leafRows(ids);
+      await file.truncate(ids[0] * reader.pageBytes);
       yield rows.map(([key, value]) => ({ bucket, key, value }));
-      if (end - position < CUT_BYTES) continue;
-      await file.truncate(position);
-      end = position;
     }
   }
 }
 
-function isAscending(ids: readonly number[]): boolean {
-  return ids.every((id, i) => i === 0 || id > (ids[i - 1] ?? 0));
+/** Takes one bit per page. Undefined if the leaves are not in key order. */
+async function mapLeaves(reader: BboltReader): Promise<LeafMap | undefined> {
+  const bits = new Uint8Array(Math.ceil(reader.databaseBytes / reader.pageBytes / 8));
+  const spans: BucketSpan[] = [];
+  let end = 0;
+  for (const bucket of await reader.buckets()) {
+    const first = end;
+    for await (const ids of reader.leafIds(bucket)) {
+      for (const id of ids) {
+        if (id < end) return undefined;
+        bits[id >>> 3] = (bits[id >>> 3] ?? 0) | (1 << (id & 7));
+        end = id + 1;
+      }
+    }
+    spans.push({ bucket, first, end });
+  }
+  return { spans, isLeaf: (id) => ((bits[id >>> 3] ?? 0) & (1 << (id & 7))) !== 0 };
 }

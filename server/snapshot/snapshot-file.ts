@@ -2,12 +2,12 @@ import { createHash } from "node:crypto";
 import { equalBytes } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { Revision } from "../base/ids.ts";
-import { LargeMap } from "../base/large-map.ts";
 import type { DiskFile } from "../ports/disk.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { WireReader } from "../proto/wire.ts";
 import { BboltReader } from "./bbolt-reader.ts";
 import { SnapshotError } from "./snapshot-error.ts";
+import { ChangedKeys } from "./changed-keys.ts";
 
 /**
  * A snapshot is a bbolt database with etcd's buckets. Saved to a file it ends with the SHA-256 of the database;
@@ -60,7 +60,7 @@ export async function hashOf(file: DiskFile, bytes: number): Promise<Uint8Array>
   return new Uint8Array(hash.digest());
 }
 
-/** All rows of a database, by bucket and by key, a page at a time. */
+/** All rows of a database, by bucket and by key, a slice at a time. */
 export async function* readDatabase(file: DiskFile): AsyncGenerator<readonly SnapshotRow[]> {
   const reader = await BboltReader.open(file);
   for (const bucket of await reader.buckets())
@@ -80,12 +80,12 @@ export interface SnapshotStatus {
   readonly version: string;
 }
 
-/** Reads a whole database as etcdutl does. Holds all user keys in memory; everything else is bounded. */
+/** Reads a whole database as etcdutl does. Holds a fingerprint of each user key in memory; everything else is bounded. */
 export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const reader = await BboltReader.open(file);
   const buckets = await reader.buckets();
   if (!buckets.includes("meta")) throw new SnapshotError("the meta bucket is missing", file.path);
-  const keys = new LargeMap<true>();
+  const keys = new ChangedKeys();
   let [hash, revision, version] = [0, 0, ""];
   for (const bucket of buckets) {
     hash = crc32c(new TextEncoder().encode(bucket), hash);
@@ -96,19 +96,18 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
         else if (bucket === "meta" && text(key) === "storageVersion") version = text(value);
       }
   }
-  return { hash, revision, totalKey: keys.size, totalSize: reader.databaseBytes, version };
+  return { hash, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
 }
 
 /** Adds or removes the user key of a row and returns the row's main revision. */
-function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: LargeMap<true>): Revision {
+function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: ChangedKeys): Revision {
   if (key.length < REVISION_KEY_BYTES)
     throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
   const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_LETTER;
-  const name = Buffer.from(userKey(file, value)).toString("latin1");
-  if (isTombstone) keys.delete(name);
-  else keys.set(name, true);
   const view = new DataView(key.buffer, key.byteOffset, key.length);
-  return Number(view.getBigUint64(0));
+  const main = Number(view.getBigUint64(0));
+  keys.set(userKey(file, value), { main, sub: 0, isTombstone });
+  return main;
 }
 
 /** The user's key in a row of bucket key (field 1 of mvccpb.KeyValue, a view); empty if it is not there. */

@@ -28,6 +28,7 @@ export async function importDatabase(
 ): Promise<void> {
   let batch: StoreOperation[] = [];
   let bytes = 0;
+  let writing: Promise<void> = Promise.resolve();
   for await (const rows of rowsOf) {
     for (const each of rows) {
       const row = plan.change?.(each) ?? each;
@@ -36,10 +37,14 @@ export async function importDatabase(
       bytes += row.key.length + row.value.length;
     }
     if (bytes < BATCH_BYTES) continue;
-    await store.write(batch, { sync: false });
+    await writing;
+    // The next batch is read during this write. A failure is thrown where the write is awaited.
+    writing = store.write(batch, { sync: false });
+    writing.catch(() => undefined);
     batch = [];
     bytes = 0;
   }
+  await writing;
   batch.push(...plan.finish());
   const last = (): Promise<void> => store.write(batch, { sync: true });
   await (plan.sync?.(last) ?? last());

@@ -10,6 +10,7 @@ import { memberJson } from "../cluster/member-json.ts";
 import { decodeRevision, encodeRevision } from "../backend/revision.ts";
 import type { Disk, DiskFile } from "../ports/disk.ts";
 import type { ConfState } from "../proto/raft-message.ts";
+import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { hasTrailer, readDatabase, trailerHashes, type SnapshotRow } from "../snapshot/snapshot-file.ts";
 import { SnapshotError } from "../snapshot/snapshot-error.ts";
 import { Wal } from "../wal/wal.ts";
@@ -135,7 +136,8 @@ async function checkFile(database: DiskFile, skipHashCheck: boolean): Promise<vo
       throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${actual.join(" ")}]`);
     }
   }
-  for await (const rows of readDatabase(database)) if (rows.some(({ bucket }) => bucket === "meta")) return;
+  const reader = await BboltReader.open(database);
+  for await (const rows of reader.rows("meta")) if (rows.length > 0) return;
   throw new SnapshotError("the meta bucket is missing", database.path);
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { ChangedKeys } from "../../../../operator/backup/changed-keys.ts";
+import { ChangedKeys } from "../../../../server/snapshot/changed-keys.ts";
 import { snapshotFacts } from "../../../../operator/backup/snapshot-facts.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { HashKv, KeepSet } from "../../../../server/mvcc/hash.ts";
@@ -169,9 +169,9 @@ function keyName(n: number): Uint8Array {
 test("the newest row of each of thirty thousand keys is known", () => {
   const keys = new ChangedKeys();
   for (let n = 0; n < 30_000; n++) keys.set(keyName(n), { main: n + 1, sub: n % 7, isTombstone: true });
-  expect(keys.hasLiveKey()).toBe(false);
+  expect(keys.countLive()).toBe(0);
   for (let n = 0; n < 30_000; n += 3) keys.set(keyName(n), { main: n + 200_000, sub: 0, isTombstone: false });
-  expect(keys.hasLiveKey()).toBe(true);
+  expect(keys.countLive()).toBe(10_000);
   expect(keys.size).toBe(30_000);
   const wrong = Array.from({ length: 30_000 }, (_, n) => n).filter((n) => {
     const { main, sub, isTombstone } = keys.get(keyName(n)) ?? {};

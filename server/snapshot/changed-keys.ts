@@ -32,23 +32,23 @@ export class ChangedKeys {
   /** Rows of a key come in the order of their revisions, so the last one that was told is the newest. */
   set(key: Uint8Array, { main, sub, isTombstone }: NewestRow): void {
     if (this.#size >= this.#mains.length * FILLED_MAX) this.#grow();
-    const digest = hash("sha256", key, "buffer");
-    const words = [digest.readUInt32LE(0), digest.readUInt32LE(4), digest.readUInt32LE(8)] as const;
-    this.#put(words, main, sub * 2 + Number(isTombstone));
+    this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
   get(key: Uint8Array): NewestRow | undefined {
-    const digest = hash("sha256", key, "buffer");
-    const slot = this.#slotOf(digest.readUInt32LE(0), digest.readUInt32LE(4), digest.readUInt32LE(8));
+    const slot = this.#slotOf(...fingerprintOf(key));
     const main = this.#mains[slot] ?? 0;
     if (main === 0) return undefined;
     const sub = this.#subs[slot] ?? 0;
     return { main, sub: sub >>> 1, isTombstone: (sub & 1) === 1 };
   }
 
-  /** Whether there is a key whose newest row is no deletion. */
-  hasLiveKey(): boolean {
-    return this.#mains.some((main, slot) => main !== 0 && ((this.#subs[slot] ?? 0) & 1) === 0);
+  /** The number of keys whose newest row is not a tombstone. */
+  countLive(): number {
+    return this.#mains.reduce(
+      (count, main, slot) => count + Number(main !== 0 && ((this.#subs[slot] ?? 0) & 1) === 0),
+      0,
+    );
   }
 
   #put([first, second, third]: Fingerprint, main: number, sub: number): void {
@@ -87,4 +87,11 @@ export class ChangedKeys {
       this.#put(words, main, subs[slot] ?? 0);
     }
   }
+}
+
+/** The digest is taken as a string, because allocating a Buffer costs more than hashing a key. */
+function fingerprintOf(key: Uint8Array): Fingerprint {
+  const digest = hash("sha256", key, "hex");
+  const word = (at: number): number => Number.parseInt(digest.slice(8 * at, 8 * at + 8), 16);
+  return [word(0), word(1), word(2)];
 }
