@@ -8,6 +8,9 @@ import { cryptoRandom } from "../host/crypto-random.ts";
 import { openLeveldownStore } from "../host/leveldb/leveldown-store.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
+import type { Store } from "../backend/store.ts";
+import { progressLog } from "../ports/progress-log.ts";
+import { meteredStore } from "../volume/metered-store.ts";
 import { newClusterIdentity, type InitialCluster } from "../volume/bootstrap.ts";
 import { dataFolder } from "../volume/data-folder.ts";
 import { checkRestoreTarget, restoreSnapshot, restoreStore } from "../volume/restore-snapshot.ts";
@@ -100,7 +103,7 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   await checkRestoreTarget(nodeDisk, folder, hasOwnWalFolder);
   const about = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
   toolLog("info", "restoring snapshot", about);
-  const places = { disk: nodeDisk, random: cryptoRandom, openStore: openLeveldownStore, folder, hasOwnWalFolder };
+  const places = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasOwnWalFolder };
   const target = { ...places, cluster, bumpRevision };
   if (await isFolder(file)) {
     const instead = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
@@ -113,6 +116,14 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   }
   tellMembers(cluster);
   toolLog("info", "restored snapshot", about);
+}
+
+async function openLoggedStore(folder: string): Promise<Store> {
+  const logs = {
+    write: progressLog(toolLogger, "importing snapshot"),
+    scan: progressLog(toolLogger, "checking restored data"),
+  };
+  return meteredStore(await openLeveldownStore(folder), (operation, bytes) => logs[operation](bytes));
 }
 
 /** Who the cluster's members are now, as etcd tells it. */

@@ -160,7 +160,11 @@ async function superviseMember(
     peerServer.serve(
       memberAnswer({
         etcdVersion: config.compatibility.version,
-        identity: () => ({ ...identityAnswer(taker, run.standing), plainConnections: clientPort.plainConnections }),
+        identity: () => ({
+          ...identityAnswer(taker, run.standing),
+          plainConnections: clientPort.plainConnections,
+          progress: run.progress,
+        }),
         isSigned: (permit) => key.hasSigned(permit),
         offer: (permit) => run.offer(permit),
       }),

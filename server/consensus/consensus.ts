@@ -22,6 +22,7 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { Wal } from "../wal/wal.ts";
 import { ElectionHold } from "./election-hold.ts";
 import { PauseDetector } from "./pause-detector.ts";
+import { CatchUpWindow } from "./catch-up-window.ts";
 import { ClusterContact } from "./cluster-contact.ts";
 import { FirstElection } from "./first-election.ts";
 import { HeartbeatPace } from "./heartbeat-pace.ts";
@@ -29,6 +30,8 @@ import { KnownMembers } from "./known-members.ts";
 import { LeavingLeader } from "./leaving-leader.ts";
 import type { LogTallies } from "./log-tallies.ts";
 import { LogCompactor } from "./log-compactor.ts";
+import { LogBacklog, type BacklogSpace } from "./log-backlog.ts";
+import { LogRetention } from "./log-retention.ts";
 import { makeRaft } from "./make-raft.ts";
 import { peerHandlers } from "./peer-messages.ts";
 import { entriesAfter, logInMemory } from "./raft-storage.ts";
@@ -41,6 +44,7 @@ import { StuckDisk } from "./stuck-disk.ts";
 
 export interface ConsensusOptions extends LogStart {
   readonly wal: Wal;
+  readonly backlogSpace: BacklogSpace;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -69,6 +73,7 @@ export class Consensus implements Log {
   readonly #leaving: LeavingLeader;
   readonly #stuckDisk: StuckDisk;
   readonly #shortener: LogCompactor;
+  readonly #retention: LogRetention;
   readonly #loop: ReadyLoop;
   readonly #firstElection: FirstElection;
   readonly #ticker: Timer;
@@ -80,7 +85,14 @@ export class Consensus implements Log {
     this.#options = options;
     const { recovered, clock, logger, members, removedIds, founders } = options;
     this.#log = logInMemory(recovered);
-    this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log);
+    const backlog = new LogBacklog({
+      ...options.backlogSpace,
+      logger,
+      log: this.#log,
+      onLoaded: this.#onBacklogLoaded,
+    });
+    this.#retention = new LogRetention({ clock, logger, backlog, log: this.#log, matchOf: this.#matchOf });
+    this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log, backlog);
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),
       removed: removedIds,
@@ -106,6 +118,7 @@ export class Consensus implements Log {
     this.#shortener = new LogCompactor({
       ...options,
       log: this.#log,
+      retention: this.#retention,
       onMarked: (tookMs) => {
         options.tallies.markerSeconds.observe(tookMs / 1000);
       },
@@ -229,6 +242,7 @@ export class Consensus implements Log {
     this.#electionHold.look();
     this.#rollback.look();
     this.#stuckDisk.tick();
+    this.#retention.tick();
     // A leader ticks even if it may not campaign: it needs no election, and a removed one may still be transferring
     // leadership.
     if (this.#isLeader || this.#mayCampaign) this.#firstElection.tick();
@@ -246,6 +260,15 @@ export class Consensus implements Log {
     else if (this.#mayCampaign) this.#firstElection.onCalled();
     this.#loop.schedule();
   };
+
+  /** The response to a heartbeat makes Raft ask for that follower's next entries again. */
+  readonly #onBacklogLoaded = (): void => {
+    if (this.#isLeader) for (const id of this.#retention.followers) this.#raft.sendHeartbeat(id);
+    this.#loop.schedule();
+  };
+
+  readonly #matchOf = (id: NodeId): Index | undefined =>
+    this.#network.activeSinceMs(id) === undefined ? undefined : this.#raft.status().progress.get(id)?.match;
 
   get #mayCampaign(): boolean {
     return !this.#removals.isInDoubt && !this.#electionHold.isOn && this.#rollback.mayCampaign;
@@ -301,6 +324,7 @@ export class Consensus implements Log {
       removals: this.#removals,
       electionHold: this.#electionHold,
       rollback: this.#rollback,
+      catchUp: new CatchUpWindow(() => this.#raft.basicStatus()),
       otherData: new OtherData({
         logger,
         client,
@@ -331,7 +355,7 @@ export class Consensus implements Log {
       client,
       raft: this.#raft,
       log: this.#log,
-      shortener: this.#shortener,
+      retention: this.#retention,
       network: this.#network,
       onStepped: () => {
         this.#loop.schedule();

@@ -4,13 +4,12 @@ import type { StoredPosition } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Wal } from "../wal/wal.ts";
-
-/** The log is kept whole for this long after a snapshot went out, so that its receiver finds the entries that follow (etcd's releaseDelayAfterSnapshot). */
-const KEEP_AFTER_SENDING_MS = 30_000;
+import type { LogRetention } from "./log-retention.ts";
 
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
+  readonly retention: Pick<LogRetention, "needs" | "retainUpTo">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Entries that are kept in memory for slow followers, and their bytes at most. */
@@ -26,25 +25,14 @@ export interface LogCompactorOptions {
  */
 export class LogCompactor {
   readonly #options: LogCompactorOptions;
-  #sending = 0;
-  #keepUntilMs = 0;
 
   constructor(options: LogCompactorOptions) {
     this.#options = options;
   }
 
-  /** The database goes out to a follower; to be ended by the returned function. */
-  sending(): () => void {
-    this.#sending++;
-    return () => {
-      this.#sending--;
-      this.#keepUntilMs = this.#options.clock.monotonicMs() + KEEP_AFTER_SENDING_MS;
-    };
-  }
-
   /** To be called once a synced batch of the store holds the index. */
   async shorten({ index, confState }: StoredPosition): Promise<void> {
-    const { wal, log, clock, logger, onMarked } = this.#options;
+    const { wal, log, retention, clock, logger, onMarked } = this.#options;
     if (!log.createSnapshot(index, confState, undefined)) return;
     const { metadata } = log.snapshot();
     const startMs = clock.monotonicMs();
@@ -52,9 +40,9 @@ export class LogCompactor {
     onMarked?.(clock.monotonicMs() - startMs);
     await wal.releaseBelow(index);
     logger.info("saved snapshot", { "snapshot-index": index });
-    if (this.#sending > 0 || clock.monotonicMs() < this.#keepUntilMs) return;
     const compactIndex = this.#lastToGo(index);
     if (compactIndex <= log.firstIndex() - 1) return;
+    if (retention.needs(compactIndex)) await retention.retainUpTo(compactIndex);
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
   }

@@ -3,6 +3,7 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RaftConfig } from "../raft/raft-config.ts";
 import { RawNode } from "../raft/raw-node.ts";
 import { raftStorage } from "./raft-storage.ts";
+import type { LogBacklog } from "./log-backlog.ts";
 
 /** etcd's raft settings: bytes per append message, messages in flight to one follower. */
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
@@ -14,13 +15,14 @@ const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 export function makeRaft(
   options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus">,
   log: MemoryStorage,
+  backlog: LogBacklog,
 ): RawNode {
   const { selfId, electionTicks, preVote, recovered, random, lacksJointConsensus } = options;
   return new RawNode({
     id: selfId,
     electionTicks,
     heartbeatTicks: 1,
-    storage: raftStorage(log, recovered.confState),
+    storage: raftStorage(log, backlog, recovered.confState),
     applied: recovered.appliedIndex,
     asyncStorageWrites: true,
     maxSizePerMessage: MAX_SIZE_PER_MESSAGE,

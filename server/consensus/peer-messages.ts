@@ -6,6 +6,7 @@ import { pause } from "../ports/pause.ts";
 import type { PeerHandlers } from "../ports/peer-handlers.ts";
 import { MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
+import type { CatchUpWindow } from "./catch-up-window.ts";
 import type { ElectionHold } from "./election-hold.ts";
 import type { PauseDetector } from "./pause-detector.ts";
 import { ForwardedProposals } from "./forwarded-proposals.ts";
@@ -33,6 +34,7 @@ export interface PeerMessagesOptions {
   readonly removals: RemovalClaims;
   readonly electionHold: ElectionHold;
   readonly rollback: RollbackGuard;
+  readonly catchUp: CatchUpWindow;
   readonly otherData: OtherData;
   /** Whether what is proposed now goes into the leader's log, or at once on its way there. */
   readonly canPropose: (entries: readonly Entry[]) => boolean;
@@ -73,9 +75,10 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
       if (message.type === MessageType.Prop) {
         takeProposal(options, proposals, message);
       } else if (message.type === MessageType.TimeoutNow) takeOrderToLead(options, message, MAX_EARLY_LOOKS);
+      else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
       else if (message.type !== MessageType.TransferLeader || !isHandingOver(raft)) step(options, message);
     },
-    onSnapshot: (message, body) => receiveSnapshot(options, message, body),
+    onSnapshot: (message, body, onProgress) => receiveSnapshot(options, message, body, onProgress),
     isSnapshotStillUseful: (incoming, offered) => isStillUseful(raft, incoming, offered),
     onUnreachable(id) {
       raft.reportUnreachable(id);
@@ -164,18 +167,20 @@ async function receiveSnapshot(
   options: PeerMessagesOptions,
   message: Message,
   body: AsyncIterable<Uint8Array>,
+  onProgress?: () => void,
 ): Promise<void> {
   const { client, raft } = options;
   const metadata = message.snapshot?.metadata;
   if (!metadata) throw new Error("the snapshot message has no metadata");
-  const store = await client.receiveSnapshot(metadata, body);
+  const store = await client.receiveSnapshot(metadata, body, onProgress);
   await whileLeaderless(options, message);
   const before = raft.basicStatus().commit;
   step(options, message);
   // Raft ignores a database that is no newer than its log, or that comes from a leader of the past.
   const isTaken = before < metadata.index && raft.basicStatus().commit === metadata.index;
-  if (isTaken) client.keepSnapshot(metadata.index, store);
-  else await client.dropSnapshot(store);
+  if (!isTaken) return client.dropSnapshot(store);
+  client.keepSnapshot(metadata.index, store);
+  options.catchUp.open();
 }
 
 /** A database that arrives during an election is taken once the new leader is known to have what is in it. */

@@ -3,6 +3,7 @@ import type { RecoveredLog } from "../ports/log.ts";
 import type { ConfState, Entry } from "../proto/raft-message.ts";
 import { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Storage } from "../raft/storage.ts";
+import type { LogBacklog } from "./log-backlog.ts";
 
 /** The log in memory, as recovered. */
 export function logInMemory({ snapshot, entries, hardState, appliedIndex }: RecoveredLog): MemoryStorage {
@@ -20,15 +21,15 @@ export function logInMemory({ snapshot, entries, hardState, appliedIndex }: Reco
  * The same log as raft starts from it. Raft takes up at the applied index, not at the log's beginning, so it gets
  * the configuration as of there: a change between the two was judged when it was applied and must not be judged again.
  */
-export function raftStorage(log: MemoryStorage, confState: ConfState | undefined): Storage {
+export function raftStorage(log: MemoryStorage, backlog: LogBacklog, confState: ConfState | undefined): Storage {
   return {
     initialState: () => {
       const initial = log.initialState();
       return { hardState: initial.hardState, confState: confState ?? initial.confState };
     },
-    entries: (lo, hi, maxSize) => log.entries(lo, hi, maxSize),
-    term: (index) => log.term(index),
-    firstIndex: () => log.firstIndex(),
+    entries: (lo, hi, maxSize) => log.entries(lo, hi, maxSize) ?? backlog.entries(lo, hi, maxSize),
+    term: (index) => log.term(index) ?? backlog.term(index),
+    firstIndex: () => backlog.firstIndex ?? log.firstIndex(),
     lastIndex: () => log.lastIndex(),
     snapshot: () => log.snapshot(),
   };

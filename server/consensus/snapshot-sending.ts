@@ -4,12 +4,12 @@ import type { Network } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { LogCompactor } from "./log-compactor.ts";
+import type { LogRetention } from "./log-retention.ts";
 
 export interface SnapshotSendingOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
   readonly log: Pick<MemoryStorage, "firstIndex">;
-  readonly shortener: Pick<LogCompactor, "sending">;
+  readonly retention: Pick<LogRetention, "hold">;
   readonly network: Pick<Network, "sendSnapshot">;
   readonly client: Pick<LogClient, "offerSnapshot">;
   /** Raft was told something. */
@@ -31,14 +31,14 @@ export class SnapshotSending {
    * been under way since before an election is enough: the log is whole from there on.
    */
   async send(message: Message): Promise<void> {
-    const { raft, log, shortener, network, client, onStepped } = this.#options;
+    const { raft, log, retention, network, client, onStepped } = this.#options;
     const { to } = message;
     if (this.#underWay.has(to)) return;
     this.#underWay.add(to);
-    const stopKeeping = shortener.sending();
+    const transfer = retention.hold(to);
     const done = (): void => {
       this.#underWay.delete(to);
-      stopKeeping();
+      transfer.isSending = false;
     };
     const offered = await client.offerSnapshot(() => !this.#hasCaughtUp(to));
     if (!offered) {
@@ -49,6 +49,7 @@ export class SnapshotSending {
       return;
     }
     const { data, metadata, sizeBytes } = offered;
+    transfer.sizeBytes = sizeBytes;
     const release = async (): Promise<void> => {
       done();
       await offered.release();

@@ -15,6 +15,7 @@ import type { DataFolder } from "../volume/data-folder.ts";
 import type { NodeTallies } from "../replica/node-tallies.ts";
 import type { SameUrls } from "../volume/same-urls.ts";
 import type { Recovered } from "../volume/recovered.ts";
+import type { BacklogSpace } from "../consensus/log-backlog.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;
@@ -106,6 +107,7 @@ export interface NodeWorld {
 /** What a log has besides its start. */
 export interface LogParts {
   readonly wal: Recovered["wal"];
+  readonly backlogSpace: BacklogSpace;
   readonly tallies: LogTallies;
   readonly client: LogClient;
 }

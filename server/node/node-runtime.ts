@@ -264,7 +264,8 @@ export class NodeRuntime {
       pastRemoval: removalMark.found,
       refutedClaimants: removalMark.refuted,
     };
-    return this.#world.openLog(start, { wal, tallies: this.#state.tallies.log, client: this.#logClient() });
+    const { tallies, backlogSpace } = this.#state;
+    return this.#world.openLog(start, { wal, backlogSpace, tallies: tallies.log, client: this.#logClient() });
   }
 
   /** The callbacks through which the Raft log reaches the state machine's side. */
@@ -284,7 +285,7 @@ export class NodeRuntime {
         this.#onLeader(leader, isLeader);
       },
       offerSnapshot: (isWanted) => this.#snapshots.offerSnapshot(isWanted),
-      receiveSnapshot: (metadata, body) => this.#snapshots.receiveSnapshot(metadata, body),
+      receiveSnapshot: (metadata, body, onProgress) => this.#snapshots.receiveSnapshot(metadata, body, onProgress),
       keepSnapshot: (index, store) => {
         this.#snapshots.keepSnapshot(index, store);
       },

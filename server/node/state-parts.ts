@@ -19,6 +19,7 @@ import { StoreReader } from "../replica/store/store-reader.ts";
 import { SLICED_WORK } from "../scheduling/limits.ts";
 import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
+import type { BacklogSpace } from "../consensus/log-backlog.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients or peers. */
 export interface StateParts {
@@ -34,6 +35,7 @@ export interface StateParts {
   readonly snapshots: SnapshotSource;
   readonly installer: SnapshotInstaller;
   readonly defragmenter: Defragmenter;
+  readonly backlogSpace: BacklogSpace;
   readonly tallies: NodeTallies;
   /** The number of reads in progress that keep a compaction from deleting rows. */
   readonly openReads: () => number;
@@ -105,6 +107,7 @@ export function makeStateParts(
       onFailure,
       tallies,
     }),
+    backlogSpace: { disk, folder: folder.snapshots, hasRoomFor: (bytes) => replica.store.hasRoomFor(bytes) },
     defragmenter: new Defragmenter({ replica, flusher, clock, logger, tallies }),
   };
 }

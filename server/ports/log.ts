@@ -116,7 +116,11 @@ export interface LogClient {
   /** Takes a snapshot of the current state; undefined if it is no longer wanted or could not be read completely. */
   offerSnapshot(isWanted: () => boolean): Promise<OfferedSnapshot | undefined>;
   /** Saves the leader's snapshot to disk as a second store beside the current one, and resolves with its name. */
-  receiveSnapshot(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>): Promise<string>;
+  receiveSnapshot(
+    metadata: SnapshotMetadata,
+    body: AsyncIterable<Uint8Array>,
+    onProgress?: () => void,
+  ): Promise<string>;
   /** Raft has accepted a received store and will have it installed. If Raft rejects it, `dropSnapshot` is called. */
   keepSnapshot(index: Index, store: string): void;
   dropSnapshot(store: string): Promise<void>;

@@ -42,8 +42,8 @@ export interface PeerHandlers extends PeerQuestions {
   /** To be called before it is judged who has been silent for too long: the process may have stood still. */
   look(): void;
   onMessage(message: Message): void;
-  /** Takes the database of a MsgSnap; resolves once raft has taken the message. */
-  onSnapshot(message: Message, body: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Takes the database of a MsgSnap; resolves once raft has taken the message. The import calls `onProgress`. */
+  onSnapshot(message: Message, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<void>;
   /** Whether a snapshot that is coming in is to be awaited although another one is offered. */
   isSnapshotStillUseful(incoming: Message, offered: Message): boolean;
   onUnreachable(id: NodeId): void;

@@ -203,7 +203,7 @@ export class Log {
     if (index >= hi) return [];
     if (this.#shared?.lo === index && this.#shared.hi === hi && index >= this.firstIndex) return this.#shared.entries;
     const entries = this.slice(index, hi, maxSize);
-    if (entries !== undefined) this.#shared = { lo: index, hi, entries };
+    if (entries !== undefined && entries.length > 0) this.#shared = { lo: index, hi, entries };
     return entries;
   }
 

@@ -3,7 +3,7 @@ import type { ConfState, Entry, HardState, Snapshot } from "../proto/raft-messag
 
 /**
  * What raft reads back of what it asked to be written. It never writes here: writing is the work of whoever
- * handles a Ready. Every method answers at once; entries that can be asked for are therefore in memory.
+ * handles a Ready. Every method answers at once.
  */
 export interface Storage {
   /** The state to start from; asked once. */
@@ -11,6 +11,7 @@ export interface Storage {
   /**
    * The entries in [lo, hi), at least one of them, further ones only while all together stay within `maxSize`
    * wire bytes. Undefined if lo has been compacted. The caller does not change the array.
+   * For applied entries that must first be read from disk, the result is empty, and the leader asks again later.
    */
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined;
   /** The term of an entry or of the one right before the first; undefined if it is compacted or not there yet. */

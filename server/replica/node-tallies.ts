@@ -37,6 +37,8 @@ export class NodeTallies {
     receivedSeconds: new Distribution(doublingBounds(0.1, 10)),
     receivedSyncSeconds: new Distribution(DISK_BOUNDS_S),
   };
+  /** The snapshots that began to arrive from a leader, and the bytes of them that were received, imported and loaded. */
+  readonly catchUp = { snapshots: 0, bytes: 0 };
   readonly hash = {
     wholeSeconds: new Distribution(doublingBounds(0.01, 15)),
     revisionSeconds: new Distribution(doublingBounds(0.01, 15)),

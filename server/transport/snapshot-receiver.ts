@@ -5,6 +5,7 @@ import { decodeMessage } from "../proto/raft-codec.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import { sendError, type Exchange } from "./http-exchange.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
+import { snapshotProgress } from "./snapshot-progress.ts";
 
 /** The longest message before a database (etcd's snapshotLimitByte). */
 const MAX_ENVELOPE_BYTES = 64 * 1024 * 1024;
@@ -72,7 +73,7 @@ export class SnapshotReceiver {
     let failure: string | undefined;
     const taken = network.metrics.receivingSnapshot(from);
     try {
-      await handlers.onSnapshot(message, body.rest());
+      await handlers.onSnapshot(message, body.rest(), snapshotProgress(exchange, clock));
     } catch (error) {
       failure = messageOf(error);
     }

@@ -1,16 +1,17 @@
 import type { ClientRequest } from "node:http";
-import type { Clock } from "../ports/clock.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { SnapshotBody } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { encodeMessageFrame } from "./message-codec.ts";
 import { raftHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { answerTo, type PeerAnswer, type PeerClient } from "./peer-client.ts";
 import type { PeerData } from "./peer-data.ts";
+import { PROGRESS_HEADER } from "./snapshot-progress.ts";
 
 /** A peer that takes none of the database for so long is given up, unless it is heard: it may be busy with another one. */
 const STALL_MS = 30_000;
 const MAX_HEARD_STALLS = 20;
-/** How long a peer may work on a database that it has completely. */
+/** How long a peer that has the whole database may take without responding or reporting progress. */
 const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
 
 export interface SnapshotTransfer {
@@ -40,7 +41,12 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
     method: "POST",
     url,
     path: "/raft/snapshot",
-    headers: { "Content-Type": "application/octet-stream", ...raftHeaders(identity), ...data.headersFor(message.to) },
+    headers: {
+      "Content-Type": "application/octet-stream",
+      [PROGRESS_HEADER]: "1",
+      ...raftHeaders(identity),
+      ...data.headersFor(message.to),
+    },
   });
   const onAbort = (): void => {
     request.destroy(new Error("stopped"));
@@ -56,18 +62,29 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<PeerAnsw
   try {
     await Promise.race([written, answer]);
     if (!isWritten) return await early(answer);
-    const timer = transfer.clock.after(INSTALL_TIMEOUT_MS, () => {
-      request.destroy(new Error(`no response within ${String(INSTALL_TIMEOUT_MS)} ms`));
-    });
-    return await answer.finally(() => {
-      timer.cancel();
-    });
+    return await awaitImport(request, answer, transfer.clock);
   } finally {
     signal.removeEventListener("abort", onAbort);
     request.destroy();
     // The body must have closed its file before the caller releases it.
     await written.catch(() => undefined);
   }
+}
+
+/** Waits for the peer's response. Each progress report restarts the timeout. */
+function awaitImport(request: ClientRequest, answer: Promise<PeerAnswer>, clock: Clock): Promise<PeerAnswer> {
+  const start = (): Timer =>
+    clock.after(INSTALL_TIMEOUT_MS, () => {
+      request.destroy(new Error(`no response within ${String(INSTALL_TIMEOUT_MS)} ms`));
+    });
+  let timer = start();
+  request.on("information", () => {
+    timer.cancel();
+    timer = start();
+  });
+  return answer.finally(() => {
+    timer.cancel();
+  });
 }
 
 /** An answer before the database was there can only be a refusal. */

@@ -62,7 +62,8 @@ export async function removeLeftovers(disk: Disk, folder: DataFolder, keep: stri
   }
   for (const name of await disk.list(folder.snapshots)) {
     // What else is there is somebody's: it may be the log, by --wal-dir.
-    if (name.startsWith("store-") || name.endsWith(".snap.db")) await disk.remove(join(folder.snapshots, name));
+    if (name.startsWith("store-") || name.endsWith(".snap.db") || name.endsWith(".backlog"))
+      await disk.remove(join(folder.snapshots, name));
   }
 }
 

@@ -42,6 +42,8 @@ const STOP_GRACE_MS = 7000;
 const REMOVED_GRACE_MS = 1000;
 /** A member that has found no leader for so long says what it has, as one does that lost its quorum while it ran. */
 const LONELY_MS = 10_000;
+/** A starting member that needs more snapshots than this is in a loop, which does not count as progress. */
+const MAX_CATCH_UP_SNAPSHOTS = 5;
 
 /** Points between two of which a process may end; named for tests that let it end there. */
 export type MemberStep = "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
@@ -96,6 +98,13 @@ export class MemberRun {
 
   get standing(): Phase {
     return this.#standing;
+  }
+
+  /** A number that grows while a starting member receives, imports or loads a snapshot, or applies entries. */
+  get progress(): number | undefined {
+    if (!this.#node || this.#standing.kind !== "starting") return undefined;
+    const { snapshots, bytes } = this.#node.tallies.catchUp;
+    return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
   }
 
   /** Starts if the volume is enough for that. Rejects if the process has to end. */

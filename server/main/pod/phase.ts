@@ -31,6 +31,8 @@ export interface IdentityAnswer extends Pod {
   readonly message?: string;
   /** Clients that would be cut off if TLS were required. */
   readonly plainConnections?: number;
+  /** A number that grows while a starting member catches up with its leader. */
+  readonly progress?: number | undefined;
 }
 
 /** Who this pod is, whose its volume is, and what it waits for. */

@@ -19,6 +19,8 @@ import { writeStoreMark, type LogMark } from "../../volume/log-mark.ts";
 import { NodeTallies } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
 import type { Replica } from "../../volume/replica.ts";
+import { meteredStore } from "../../volume/metered-store.ts";
+import { progressLog } from "../../ports/progress-log.ts";
 
 export interface SnapshotInstallerOptions {
   readonly disk: Disk;
@@ -54,15 +56,16 @@ export class SnapshotInstaller {
    * Takes in the database of a snapshot message. The store is complete and synced when it resolves; the caller gives
    * it to `take` or to `discard`. Names are never used twice: a sender that was given up may still be sending.
    */
-  async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>): Promise<string> {
+  async receive(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<string> {
     const { disk, folder, logger } = this.#options;
     const stop = this.#tallies.start(this.#tallies.disk.receivedSeconds);
     const name = `${metadata.index.toString(16).padStart(16, "0")}-${String(this.#count++)}`;
     const file = join(folder.snapshots, `${name}.snap.db`);
     const fresh = join(folder.snapshots, `store-${name}`);
+    this.#tallies.catchUp.snapshots++;
     try {
-      await receiveFile(disk, file, body);
-      await this.#fill(fresh, file, metadata);
+      await receiveFile(disk, file, body, this.#meter("saving database snapshot"));
+      await this.#fill(fresh, file, metadata, onProgress);
       stop();
       logger.info("received and saved database snapshot", { "snapshot-index": metadata.index });
       return fresh;
@@ -115,7 +118,9 @@ export class SnapshotInstaller {
     const old = { store: replica.store, folder: replica.storeFolder };
     const store = await openStore(place);
     const machine = new StateMachine(options);
-    await loadStore(store, machine);
+    const onLoaded = this.#meter("loading database snapshot");
+    const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
+    await loadStore(metered, machine);
     warnOfUnreadableNames(machine, logger);
     replica.machine = machine;
     replica.store = store;
@@ -133,9 +138,22 @@ export class SnapshotInstaller {
     await disk.remove(path);
   }
 
-  async #fill(fresh: string, file: string, metadata: SnapshotMetadata): Promise<void> {
+  /** Counts and logs the progress of one phase. */
+  #meter(message: string): (bytes: number) => void {
+    const log = progressLog(this.#options.logger, message);
+    return (bytes) => {
+      this.#tallies.catchUp.bytes += bytes;
+      log(bytes);
+    };
+  }
+
+  async #fill(fresh: string, file: string, metadata: SnapshotMetadata, onProgress?: () => void): Promise<void> {
     const { disk, folder, openStore, mark } = this.#options;
-    const store = await openStore(fresh);
+    const onImported = this.#meter("importing database snapshot");
+    const store = meteredStore(await openStore(fresh), (_, bytes) => {
+      onImported(bytes);
+      onProgress?.();
+    });
     const database = await disk.open(file, "existing");
     let index = metadata.index;
     try {
@@ -157,7 +175,12 @@ export class SnapshotInstaller {
 }
 
 /** Not synced: what stays is the store that it becomes, and a crash before that leaves nothing of it. */
-async function receiveFile(disk: Disk, path: string, body: AsyncIterable<Uint8Array>): Promise<void> {
+async function receiveFile(
+  disk: Disk,
+  path: string,
+  body: AsyncIterable<Uint8Array>,
+  onWritten: (bytes: number) => void,
+): Promise<void> {
   await disk.remove(path);
   const file = await disk.open(path, "create");
   try {
@@ -165,6 +188,7 @@ async function receiveFile(disk: Disk, path: string, body: AsyncIterable<Uint8Ar
     for await (const piece of body) {
       await file.write([piece], position);
       position += piece.length;
+      onWritten(piece.length);
     }
   } finally {
     await file.close();

@@ -69,10 +69,14 @@ export class SnapshotTransfer implements Pick<
     }
   }
 
-  async receiveSnapshot(metadata: SnapshotMetadata, body: AsyncIterable<Uint8Array>): Promise<string> {
+  async receiveSnapshot(
+    metadata: SnapshotMetadata,
+    body: AsyncIterable<Uint8Array>,
+    onProgress?: () => void,
+  ): Promise<string> {
     const { state, replica, clock, onFailure } = this.#options;
     await state.installer.discardOvertaken(replica.machine.consistentIndex);
-    return state.installer.receive(metadata, body).catch(async (error: unknown) => {
+    return state.installer.receive(metadata, body, onProgress).catch(async (error: unknown) => {
       // Without room for it this member stays behind, and catches up once there is some. Its leader sends again when it hears.
       if (error instanceof DiskError && error.isFull) await pause(clock, NO_ROOM_PAUSE_MS);
       else if (error instanceof DiskError) onFailure(error);

@@ -17,7 +17,7 @@ function sendingWith(offered: OfferedSnapshot | undefined) {
   const sending = new SnapshotSending({
     raft: { reportSnapshot, status: () => ({ progress: new Map() }) as never },
     log: { firstIndex: () => 5 },
-    shortener: { sending: () => () => undefined },
+    retention: { hold: () => ({ isSending: true, sizeBytes: 0 }) },
     network: { sendSnapshot: (message, body) => void sent.push({ message, body }) },
     client: { offerSnapshot: () => Promise.resolve(offered) },
     onStepped: () => undefined,

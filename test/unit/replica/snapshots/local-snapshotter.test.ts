@@ -45,7 +45,8 @@ describe("the local snapshotter", () => {
     const replica = { machine: source.machine, store, storeFolder: "", confState };
     const flusher = new StoreFlusher(replica, clock, onFailure);
     const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
-    shortener = new LogCompactor({ wal, log, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
+    const retention = { needs: () => false, retainUpTo: () => Promise.resolve() };
+    shortener = new LogCompactor({ wal, log, retention, clock, logger, catchUpEntries: 4, catchUpBytes: Infinity });
     snapshotter = new LocalSnapshotter({
       applied,
       onFailure,
@@ -86,18 +87,6 @@ describe("the local snapshotter", () => {
     await apply(10);
     expect(log.firstIndex()).toBe(7);
     expect(log.snapshot().metadata.index).toBe(10);
-  });
-
-  test("keeps the whole log while a snapshot goes out and for a while after it", async () => {
-    const done = shortener.sending();
-    await apply(10);
-    expect(log.firstIndex()).toBe(1);
-    done();
-    await apply(10);
-    expect(log.firstIndex()).toBe(1);
-    clock.advance(30_000);
-    await apply(10);
-    expect(log.firstIndex()).toBe(27);
   });
 
   test("does not wait for many entries when it is forced, once", async () => {

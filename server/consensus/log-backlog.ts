@@ -1,0 +1,168 @@
+import { join } from "node:path";
+import { must } from "../base/assert.ts";
+import { crc32c } from "../base/crc32c.ts";
+import { NO_NODE, type Index, type Term } from "../base/ids.ts";
+import { messageOf } from "../base/message-of.ts";
+import type { Disk, DiskFile } from "../ports/disk.ts";
+import type { Logger } from "../ports/logger.ts";
+import { decodeMessage, encodeMessage } from "../proto/raft-codec.ts";
+import { MessageType, type Entry } from "../proto/raft-message.ts";
+import { limitEntries } from "../raft/limit-entries.ts";
+import { makeMessage } from "../raft/make-message.ts";
+import type { MemoryStorage } from "../raft/memory-storage.ts";
+
+/** Entries are written and read in chunks of this size, which is that of an append message. */
+const CHUNK_BYTES = 1024 * 1024;
+const MAX_CACHED_CHUNKS = 8;
+/** The backlog leaves this much disk space to the WAL and the store. */
+const MIN_FREE_BYTES = 256 * 1024 * 1024;
+
+/** Where the backlog's files go. A start deletes those that are left over. */
+export interface BacklogSpace {
+  readonly disk: Disk;
+  readonly folder: string;
+  readonly hasRoomFor: (bytes: number) => Promise<boolean>;
+}
+
+export interface LogBacklogOptions extends BacklogSpace {
+  readonly log: MemoryStorage;
+  readonly logger: Logger;
+  /** Called when entries that `entries` could not return have been read. */
+  readonly onLoaded: () => void;
+}
+
+/** One file. It holds the entries in (`after`, `last`]. */
+interface Segment {
+  readonly path: string;
+  readonly after: Index;
+  readonly last: Index;
+  /** The index at which each term begins, from `after` on. */
+  readonly terms: { readonly index: Index; readonly term: Term }[];
+  readonly chunks: Chunk[];
+  bytes: number;
+}
+
+interface Chunk {
+  readonly first: Index;
+  readonly position: number;
+  readonly bytes: number;
+  readonly crc: number;
+}
+
+/**
+ * Applied entries that a leader has moved from memory to temporary files, for followers that are receiving a snapshot.
+ * They directly precede the log in memory. The files are never synced, and a failure costs only another snapshot.
+ */
+export class LogBacklog {
+  readonly #options: LogBacklogOptions;
+  /** A chunk that is still being read has no entries. */
+  readonly #cache = new Map<Chunk, readonly Entry[]>();
+  #segments: readonly Segment[] = [];
+
+  constructor(options: LogBacklogOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined if the backlog is empty, or if a gap separates it from the log in memory. */
+  get firstIndex(): Index | undefined {
+    const newest = this.#segments.at(-1);
+    if (!newest || newest.last + 1 < this.#options.log.firstIndex()) return undefined;
+    return must(this.#segments[0]).after + 1;
+  }
+
+  get bytes(): number {
+    return this.#segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  term(index: Index): Term | undefined {
+    return this.#segmentOf(index + 1)?.terms.findLast((start) => start.index <= index)?.term;
+  }
+
+  /** Like `Storage.entries`. If the entries are not in memory, it starts to read them and returns none. */
+  entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
+    const segment = this.#segmentOf(lo);
+    if (!segment) return undefined;
+    const chunk = must(segment.chunks.findLast(({ first }) => first <= lo));
+    const cached = this.#cache.get(chunk);
+    if (cached) return limitEntries(cached.slice(lo - chunk.first, hi - chunk.first), maxSize);
+    void this.#load(segment, chunk);
+    return [];
+  }
+
+  /** Copies the log in memory up to `last`, which the caller then compacts. Calls must not overlap. */
+  async extendTo(last: Index): Promise<void> {
+    const { disk, folder, log, hasRoomFor } = this.#options;
+    if (this.firstIndex === undefined) this.dropUpTo(Infinity);
+    const after = log.firstIndex() - 1;
+    const path = join(folder, `${last.toString(16).padStart(16, "0")}.backlog`);
+    const terms = [{ index: after, term: must(log.term(after)) }];
+    const segment: Segment = { path, after, last, terms, chunks: [], bytes: 0 };
+    if (!(await hasRoomFor(MIN_FREE_BYTES))) throw new Error("the disk is almost full");
+    try {
+      await closing(await disk.open(path, "create"), (file) => this.#write(file, segment));
+    } catch (error) {
+      this.#remove(path);
+      throw error;
+    }
+    this.#segments = [...this.#segments, segment];
+  }
+
+  /** Deletes the files that hold nothing after `index`. */
+  dropUpTo(index: Index): void {
+    for (const { path, last } of this.#segments) if (last <= index) this.#remove(path);
+    this.#segments = this.#segments.filter(({ last }) => last > index);
+    if (this.#segments.length === 0) this.#cache.clear();
+  }
+
+  #segmentOf(index: Index): Segment | undefined {
+    if (index < (this.firstIndex ?? Infinity)) return undefined;
+    return this.#segments.find(({ last }) => index <= last);
+  }
+
+  async #write(file: DiskFile, segment: Segment): Promise<void> {
+    const { after, last, terms, chunks } = segment;
+    for (let first = after + 1; first <= last;) {
+      const entries = this.#options.log.entries(first, last + 1, CHUNK_BYTES);
+      if (!entries) throw new Error("a snapshot has replaced the log");
+      for (const { index, term } of entries) if (term !== terms.at(-1)?.term) terms.push({ index, term });
+      const encoded = encodeMessage(makeMessage({ type: MessageType.App, to: NO_NODE, entries }));
+      chunks.push({ first, position: segment.bytes, bytes: encoded.length, crc: crc32c(encoded) });
+      await file.write([encoded], segment.bytes);
+      segment.bytes += encoded.length;
+      first += entries.length;
+    }
+  }
+
+  async #load(segment: Segment, chunk: Chunk): Promise<void> {
+    const { disk, logger, onLoaded } = this.#options;
+    if (this.#cache.size >= MAX_CACHED_CHUNKS) this.#cache.delete(must(this.#cache.keys().next().value));
+    this.#cache.set(chunk, []);
+    try {
+      const encoded = await closing(await disk.open(segment.path, "read"), (file) =>
+        file.read(chunk.position, chunk.bytes),
+      );
+      if (crc32c(encoded) !== chunk.crc) throw new Error(`checksum mismatch in ${segment.path}`);
+      if (this.#cache.has(chunk)) this.#cache.set(chunk, decodeMessage(encoded).entries);
+    } catch (error) {
+      if (!this.#segments.includes(segment)) return;
+      logger.warn("failed to read the Raft log backlog", { error: messageOf(error) });
+      this.dropUpTo(segment.last);
+    }
+    onLoaded();
+  }
+
+  #remove(path: string): void {
+    const { disk, logger } = this.#options;
+    disk.remove(path).catch((error: unknown) => {
+      logger.warn("failed to remove a Raft log backlog file", { error: messageOf(error) });
+    });
+  }
+}
+
+async function closing<T>(file: DiskFile, use: (file: DiskFile) => Promise<T>): Promise<T> {
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}

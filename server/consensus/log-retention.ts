@@ -1,0 +1,98 @@
+import { hexId, type Index, type NodeId } from "../base/ids.ts";
+import { messageOf } from "../base/message-of.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
+import type { MemoryStorage } from "../raft/memory-storage.ts";
+import type { LogBacklog } from "./log-backlog.ts";
+
+/** How long a hold outlasts a follower that has caught up or fallen silent (etcd's releaseDelayAfterSnapshot). */
+const RELEASE_DELAY_MS = 30_000;
+/** The backlog may reach this size, or that of the snapshot if it is larger. Beyond that, a new snapshot is cheaper. */
+const BACKLOG_BYTES = 1024 * 1024 * 1024;
+
+export interface LogRetentionOptions {
+  readonly log: Pick<MemoryStorage, "firstIndex">;
+  readonly backlog: Pick<LogBacklog, "bytes" | "extendTo" | "dropUpTo">;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The follower's match index. Undefined unless this member leads and is connected to the follower. */
+  readonly matchOf: (id: NodeId) => Index | undefined;
+}
+
+/** The state of a transfer, which its sender keeps up to date. */
+export interface HeldTransfer {
+  isSending: boolean;
+  sizeBytes: number;
+}
+
+interface Hold extends HeldTransfer {
+  /** The follower needs the entries after this index. */
+  after: Index;
+  neededAtMs: number;
+}
+
+/**
+ * Decides which compacted entries stay in the backlog. A follower needs every entry that is written while it receives,
+ * imports and loads a snapshot. Without them it would need another snapshot, and might never catch up.
+ */
+export class LogRetention {
+  readonly #options: LogRetentionOptions;
+  readonly #holds = new Map<NodeId, Hold>();
+
+  constructor(options: LogRetentionOptions) {
+    this.#options = options;
+  }
+
+  get followers(): readonly NodeId[] {
+    return [...this.#holds.keys()];
+  }
+
+  /** Retains the log for a follower whose snapshot is about to be taken. It replaces that follower's earlier hold. */
+  hold(id: NodeId): HeldTransfer {
+    const { log, clock } = this.#options;
+    const hold: Hold = { isSending: true, sizeBytes: 0, after: log.firstIndex() - 1, neededAtMs: clock.monotonicMs() };
+    this.#holds.set(id, hold);
+    return hold;
+  }
+
+  /** Releases the entries that no follower needs any more. */
+  tick(): void {
+    if (this.#holds.size === 0) return;
+    const { log, clock, matchOf } = this.#options;
+    const nowMs = clock.monotonicMs();
+    for (const [id, hold] of this.#holds) {
+      const match = matchOf(id);
+      hold.after = Math.max(hold.after, match ?? 0);
+      if (hold.isSending || (match !== undefined && match + 1 < log.firstIndex())) hold.neededAtMs = nowMs;
+      else if (nowMs - hold.neededAtMs >= RELEASE_DELAY_MS) this.#holds.delete(id);
+    }
+    this.#options.backlog.dropUpTo(this.#neededAfter);
+  }
+
+  /** Whether a follower needs any entry up to `index`. */
+  needs(index: Index): boolean {
+    return this.#neededAfter < index;
+  }
+
+  /** Copies the entries up to `index` to the backlog. If it cannot take them, all holds end. */
+  async retainUpTo(index: Index): Promise<void> {
+    const { backlog } = this.#options;
+    const maxBytes = Math.max(BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
+    if (backlog.bytes >= maxBytes) this.#giveUp(`the backlog has reached ${String(maxBytes)} bytes`);
+    else await backlog.extendTo(index).catch((error: unknown) => this.#giveUp(messageOf(error)));
+    backlog.dropUpTo(this.#neededAfter);
+  }
+
+  get #neededAfter(): Index {
+    return Math.min(...Array.from(this.#holds.values(), ({ after }) => after));
+  }
+
+  #giveUp(reason: string): void {
+    const fields = { "remote-peer-ids": this.followers.map(hexId).join(","), reason };
+    this.#options.logger.warn(
+      "dropped the Raft log backlog; followers that needed it will get another snapshot",
+      fields,
+    );
+    this.#holds.clear();
+  }
+}

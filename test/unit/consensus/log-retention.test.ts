@@ -1,0 +1,121 @@
+import { setImmediate as settled } from "node:timers/promises";
+import { expect, test, vi } from "vitest";
+import { LogBacklog } from "../../../server/consensus/log-backlog.ts";
+import { LogCompactor } from "../../../server/consensus/log-compactor.ts";
+import { LogRetention } from "../../../server/consensus/log-retention.ts";
+import { raftStorage } from "../../../server/consensus/raft-storage.ts";
+import { EntryType, type Entry } from "../../../server/proto/raft-message.ts";
+import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { SimulatedDisk } from "../../support/simulated-disk.ts";
+
+const confState = { voters: [1n], learners: [2n], votersOutgoing: [], learnersNext: [], autoLeave: false };
+const HOUR_MS = 3_600_000;
+
+function entry(index: number): Entry {
+  return { type: EntryType.Normal, term: Math.ceil(index / 7), index, data: new Uint8Array(150_000).fill(index) };
+}
+
+/** A leader that began to send a snapshot at index 10, and has compacted its log at 20 and 30. */
+async function sendingLeader() {
+  const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
+  await disk.makeFolder("/snap");
+  const given: { match: number | undefined; hasRoom: boolean } = { match: 0, hasRoom: true };
+  const shared = { log, clock, logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() } };
+  const backlog = new LogBacklog({
+    ...shared,
+    disk,
+    folder: "/snap",
+    hasRoomFor: async () => given.hasRoom,
+    onLoaded: vi.fn(),
+  });
+  const retention = new LogRetention({ ...shared, backlog, matchOf: () => given.match });
+  const wal = { append: async () => {}, releaseBelow: async () => {} };
+  const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes: 0 });
+  const writeTen = (): Promise<void> => {
+    log.append(Array.from({ length: 10 }, (_, i) => entry(log.lastIndex() + 1 + i)));
+    return compactor.shorten({ index: log.lastIndex(), confState });
+  };
+  const filesAfter = async (ms: number): Promise<readonly string[]> => {
+    clock.advance(ms);
+    retention.tick();
+    await settled();
+    return disk.list("/snap");
+  };
+  await writeTen();
+  const transfer = retention.hold(2n);
+  await writeTen();
+  await writeTen();
+  return {
+    ...shared,
+    disk,
+    given,
+    backlog,
+    transfer,
+    writeTen,
+    filesAfter,
+    storage: raftStorage(log, backlog, confState),
+  };
+}
+
+test("entries that are written during a transfer leave memory, and Raft can still read them", async () => {
+  const { log, storage } = await sendingLeader();
+  expect([log.firstIndex(), storage.firstIndex(), storage.term(9), storage.term(10)]).toEqual([31, 11, undefined, 2]);
+  expect(storage.entries(11, 31, 0)).toEqual([]);
+  for (let index = 11; index <= 30; index++) {
+    storage.entries(index, 31, 0);
+    await settled();
+    const { term } = entry(index);
+    expect(storage.entries(index, 31, 0)?.map((each) => [each.index, each.term, each.data?.at(-1)])).toEqual([
+      [index, term, index],
+    ]);
+    expect(storage.term(index)).toBe(term);
+  }
+});
+
+test("the backlog stays however long the follower loads, and shrinks as it catches up", async () => {
+  const { given, transfer, filesAfter } = await sendingLeader();
+  expect(await filesAfter(HOUR_MS)).toHaveLength(2);
+  transfer.isSending = false;
+  expect(await filesAfter(HOUR_MS)).toHaveLength(2);
+  given.match = 25;
+  expect(await filesAfter(0)).toHaveLength(1);
+  given.match = 30;
+  expect(await filesAfter(0)).toEqual([]);
+});
+
+test("the backlog is deleted 30 seconds after the follower is lost", async () => {
+  const { given, transfer, filesAfter } = await sendingLeader();
+  transfer.isSending = false;
+  given.match = undefined;
+  expect(await filesAfter(29_999)).toHaveLength(2);
+  expect(await filesAfter(1)).toEqual([]);
+});
+
+test.each(["the disk is almost full", "it outgrows the snapshot"])("the backlog is dropped if %s", async (cause) => {
+  const { given, backlog, transfer, storage, logger, writeTen, filesAfter } = await sendingLeader();
+  transfer.sizeBytes = 10e9;
+  const bytes = vi.spyOn(backlog, "bytes", "get").mockReturnValue(9e9);
+  await writeTen();
+  expect(storage.firstIndex()).toBe(11);
+  if (cause === "the disk is almost full") given.hasRoom = false;
+  else bytes.mockReturnValue(10e9);
+  await writeTen();
+  expect([storage.firstIndex(), await filesAfter(0)]).toEqual([51, []]);
+  expect(logger.warn).toHaveBeenCalledOnce();
+});
+
+test("corrupt entries in the backlog count as compacted", async () => {
+  const { disk, storage, filesAfter } = await sendingLeader();
+  const [name = ""] = await filesAfter(0);
+  await (await disk.open(`/snap/${name}`, "existing")).write([Uint8Array.of(0)], 1000);
+  storage.entries(11, 31, 0);
+  await settled();
+  expect(storage.entries(11, 31, 0)).toBeUndefined();
+});
+
+test("a snapshot from a newer leader hides the backlog", async () => {
+  const { log, storage } = await sendingLeader();
+  log.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
+  expect([storage.firstIndex(), storage.term(20), storage.entries(20, 21, 0)]).toEqual([51, undefined, undefined]);
+});
