@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { cryptoRandom } from "../../server/host/crypto-random.ts";
-import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { dataFolder } from "../../server/volume/data-folder.ts";
 import { restoreSnapshot } from "../../server/volume/restore-snapshot.ts";
@@ -107,7 +106,7 @@ async function fetchAndRestore(
   try {
     await restoreSnapshot({
       disk: world.disk,
-      openStore: openLeveldownStore,
+      openStore: world.openMemberStore,
       file: path,
       folder: dataFolder(options.dataFolder, undefined),
       hasOwnWalFolder: false,
@@ -116,7 +115,8 @@ async function fetchAndRestore(
         token: clusterUid,
         members: [{ name: member.name, peerUrls: [member.peerUrl] }],
       },
-      skipHashCheck: false,
+      // `fetchStored` has verified it.
+      skipHashCheck: true,
       bumpRevision: bumpOf(options, checked),
       random: cryptoRandom,
     });

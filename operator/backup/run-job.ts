@@ -1,9 +1,11 @@
+import { nodeClock } from "../../server/host/node-clock.ts";
 import type { JobResult } from "../types/job-result.ts";
 import { jobErrorOf } from "./job-error.ts";
 import { exitCodeOf, failedResult, leaveResult } from "./job-result.ts";
 import { jobWorld, type JobWorld } from "./job-world.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { openStore, type StoreFlags } from "./open-store.ts";
+import { StallWatch } from "./stall-watch.ts";
 
 /** Where kubelet looks for a container's last words unless the pod says otherwise. */
 const TERMINATION_LOG = "/dev/termination-log";
@@ -26,10 +28,16 @@ export type Job = (open: () => Promise<ObjectStore>, world: JobWorld) => Promise
 export async function runJob(flags: StoreFlags, environment: JobEnvironment, job: Job): Promise<number> {
   const { log, resultFile = TERMINATION_LOG } = environment;
   const world = jobWorld(log);
-  const result = await resultOf(flags, world, job);
-  await leaveResult(world.disk, resultFile, result);
-  log(JSON.stringify(result));
-  return exitCodeOf(result);
+  const finish = async (result: JobResult): Promise<number> => {
+    await leaveResult(world.disk, resultFile, result);
+    log(JSON.stringify(result));
+    return exitCodeOf(result);
+  };
+  const watch = new StallWatch(world, nodeClock, (error) => {
+    // The stalled work cannot be canceled, and would keep the process alive.
+    void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));
+  });
+  return finish(await resultOf(flags, watch.world, job).finally(() => watch.stop()));
 }
 
 async function resultOf(flags: StoreFlags, world: JobWorld, job: Job): Promise<JobResult> {

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { hexId } from "../../server/base/ids.ts";
 import { messageOf } from "../../server/base/message-of.ts";
-import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
 import { dataFolder, DataFolderError } from "../../server/volume/data-folder.ts";
 import { readStoppedMember } from "../../server/volume/read-stopped-member.ts";
@@ -50,11 +49,11 @@ export async function volumeSnapshot(root: string, workFolder: string, world: Jo
 async function read(
   root: string,
   { scratch, path }: { readonly scratch: string; readonly path: string },
-  { disk, now }: JobWorld,
+  { disk, now, openMemberStore }: JobWorld,
 ): Promise<FetchedSnapshot> {
   const startedAt = now();
   const folder = dataFolder(root, undefined);
-  const data = await readStoppedMember({ disk, folder, scratch, openStore: openLeveldownStore });
+  const data = await readStoppedMember({ disk, folder, scratch, openStore: openMemberStore });
   if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
   const logTrouble = data.logTrouble?.slice(0, TROUBLE_LENGTH_MAX);
   let spooled: SpooledFile;

@@ -22,6 +22,7 @@ export interface Identity {
   readonly formerClusterUid?: string;
   readonly message?: string;
   readonly plainConnections?: number;
+  readonly progress?: number;
 }
 
 /** What asking a pod gave. `Unreachable` also stands for an answer that no member of Kvorum gives. */
@@ -89,6 +90,7 @@ function parseIdentity(text: string): Identity | undefined {
     formerClusterUid,
     message,
     plainConnections,
+    progress,
   } = record(text);
   const isWhole = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!isWhole || !isOneOf(PHASES, phase) || !isOneOf(VOLUMES, volume)) return undefined;
@@ -103,6 +105,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof formerClusterUid === "string" && { formerClusterUid }),
     ...(typeof message === "string" && { message }),
     ...(Number.isSafeInteger(plainConnections) && { plainConnections: Number(plainConnections) }),
+    ...(Number.isSafeInteger(progress) && { progress: Number(progress) }),
   };
 }
 

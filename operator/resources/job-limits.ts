@@ -1,10 +1,12 @@
+import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../types/job-deadline.ts";
 import type { Job } from "./kubernetes-objects.ts";
 
 /** How often a Job is tried again before it has failed; a pod that its node had to give up is not counted. */
 const RETRIES = 3;
 /** What a command ends with when only a person can help. */
 const EXIT_HOPELESS = 2;
-/** Work that takes longer has failed: others would wait behind it for ever. */
+/** The Jobs whose time does not depend on the size of a snapshot, and their deadline. */
+const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
 const DEADLINE_SECONDS = 6 * 3600;
 
 /**
@@ -16,7 +18,7 @@ export function jobLimits(
 ): Pick<Job["spec"], "backoffLimit" | "activeDeadlineSeconds" | "podFailurePolicy"> {
   return {
     backoffLimit: RETRIES,
-    activeDeadlineSeconds: DEADLINE_SECONDS,
+    activeDeadlineSeconds: SHORT_JOBS.has(containerName) ? DEADLINE_SECONDS : SNAPSHOT_JOB_DEADLINE_SECONDS,
     podFailurePolicy: {
       rules: [
         {

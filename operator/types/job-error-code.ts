@@ -24,6 +24,8 @@ const JOB_ERRORS = {
   VolumeUnreadable: "NeedsPerson",
   /** A disk of the pod that is too small. */
   NoSpace: "NeedsPerson",
+  /** The Job has moved no data for a long time. */
+  Stalled: "MayPass",
   InvalidArguments: "NeedsPerson",
   Unexpected: "MayPass",
 } as const;

@@ -1,5 +1,6 @@
 import type { JobWorld } from "../../operator/backup/job-world.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
+import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts";
 
 /** A world for the work of a Job: the real disk with endless room, a clock that goes a second a look, no waiting. */
 export function testWorld(overrides: Partial<JobWorld> = {}): JobWorld & { readonly lines: readonly string[] } {
@@ -7,6 +8,7 @@ export function testWorld(overrides: Partial<JobWorld> = {}): JobWorld & { reado
   let seconds = 0;
   return {
     disk: nodeDisk,
+    openMemberStore: openLeveldownStore,
     freeBytes: () => Promise.resolve(Number.MAX_SAFE_INTEGER),
     now: () => new Date(Date.UTC(2026, 0, 2, 3, 4, seconds++)),
     pause: () => Promise.resolve(),

@@ -128,14 +128,24 @@ function running(
   const refused = refusal === undefined ? undefined : refusedPod(metadata.name, refusal);
   const trouble = tries.findLast((each) => each.trouble !== undefined)?.trouble ?? refused;
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
+  const changedMs = Math.max(createdMs, ...tries.map((each) => each.changedMs));
   const hasBegun = tries.some((each) => each.hasBegun);
-  if (!hasBegun && nowMs - createdMs >= beginLimitMs) {
+  if (!hasBegun && nowMs - changedMs >= beginLimitMs) {
     const waited = `no pod of the Job ${metadata.name} started within ${String(beginLimitMs / 60_000)} minutes`;
     const message = trouble ? `${waited}: ${trouble.message}` : waited;
     const reason = trouble?.reason ?? "JobNotStarted";
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
-  return { kind: "Running", ...(trouble && { trouble }) };
+  const isWorking = tries.some((each) => each.isWorking);
+  if (hasBegun && !isWorking && nowMs - changedMs >= BEGIN_LIMIT_MS) {
+    const waited = `no pod of the Job ${metadata.name} has run for ${String(BEGIN_LIMIT_MS / 60_000)} minutes`;
+    const message = trouble ? `${waited}: ${trouble.message}` : waited;
+    // Not the reason of a pod that cannot start: that would declare a volume unreachable which an earlier pod reached.
+    const reason = tries.findLast((each) => each.hasBegun)?.trouble?.reason ?? "DeadlineExceeded";
+    return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
+  }
+  const isRetrying = tries.length > 0 && tries.at(-1)?.trouble === undefined;
+  return { kind: "Running", ...(trouble && { trouble, ...(isRetrying && { isRetrying: true }) }) };
 }
 
 function refusedPod(job: string, refusal: string): JobTrouble {
@@ -148,7 +158,10 @@ function refusedPod(job: string, refusal: string): JobTrouble {
 /** One pod of a Job. */
 interface Try {
   readonly createdMs: number;
+  /** When the pod was created or deleted, or when one of its containers last finished. */
+  readonly changedMs: number;
   readonly hasBegun: boolean;
+  readonly isWorking: boolean;
   readonly result: JobResult | undefined;
   readonly trouble: JobTrouble | undefined;
   readonly endedMs: number | undefined;
@@ -169,10 +182,22 @@ function tryOf(pod: StoredPod): Try {
     sidecars: sidecars.map(({ name }) => name),
     heldBy: isOverUndisturbed ? sidecars.find((each) => each.state?.running !== undefined)?.name : undefined,
     createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
+    changedMs: lastChangeMs(pod),
+    isWorking: pod.metadata.deletionTimestamp === undefined && state?.running !== undefined,
     hasBegun: state?.running !== undefined || state?.terminated !== undefined,
     result,
     trouble: result ? (result.ok ? undefined : troubleOf(result.error)) : podTrouble(pod),
   };
+}
+
+function lastChangeMs({ metadata, status }: StoredPod): number {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const finished = containers.map(({ state }) => state?.terminated?.finishedAt);
+  return Math.max(
+    ...[metadata.creationTimestamp, metadata.deletionTimestamp, ...finished].map((time) =>
+      new Date(time ?? 0).getTime(),
+    ),
+  );
 }
 
 /** Kubernetes is stopping the whole pod, and the Job will create another. */

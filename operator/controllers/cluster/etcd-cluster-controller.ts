@@ -23,6 +23,7 @@ import { RecentAnswers } from "../recent-answers.ts";
 import { RefusalMemory } from "./refusal-memory.ts";
 import { refusalOf, type RefusalWords } from "../refusal-of.ts";
 import { writeStatus } from "../write-status.ts";
+import { ProgressMemory } from "./progress-memory.ts";
 import { SilenceMemory } from "./silence-memory.ts";
 import { StepError } from "./steps/step-error.ts";
 import { StepMemory } from "./step-memory.ts";
@@ -47,6 +48,7 @@ export class EtcdClusterController {
   readonly #steps = new StepMemory();
   readonly #refusals = new RefusalMemory();
   readonly #silences = new SilenceMemory();
+  readonly #progress = new ProgressMemory();
   readonly #authentication = new RecentAnswers<AuthAnswer>(AUTH_ANSWER_MS);
 
   constructor(world: ControllerWorld) {
@@ -63,7 +65,12 @@ export class EtcdClusterController {
       return undefined;
     }
     if (isReleased(known)) return this.#forget(known);
-    const memory = { refusals: this.#refusals, silences: this.#silences, authentication: this.#authentication };
+    const memory = {
+      refusals: this.#refusals,
+      silences: this.#silences,
+      progress: this.#progress,
+      authentication: this.#authentication,
+    };
     const observed = await observeCluster(this.#world, known, memory);
     const decision = plan(observed.observation);
     const told = this.#steps.explained(known.metadata.uid, decision);
@@ -77,6 +84,7 @@ export class EtcdClusterController {
     this.#steps.forget(uid);
     this.#refusals.forget(uid);
     this.#silences.forget(uid);
+    this.#progress.forget(uid);
     this.#authentication.forget(uid);
     return undefined;
   }

@@ -9,12 +9,13 @@ export interface JobTrouble {
 /**
  * The observed state of a backup or restore Job.
  * - `result` is undefined if the Job succeeded but its result can no longer be read.
+ * - `isRetrying` means that the trouble is that of an earlier pod, and the newest pod has none.
  * - `isOver` is false if Kubernetes would keep retrying a Job that cannot succeed.
  * - `isHeldBySidecar` means that the work has finished, but an injected sidecar keeps the pod and the Job running.
  */
 export type JobOutcome =
   | { readonly kind: "Missing" | "Terminating" }
-  | { readonly kind: "Running"; readonly trouble?: JobTrouble }
+  | { readonly kind: "Running"; readonly trouble?: JobTrouble; readonly isRetrying?: true }
   | { readonly kind: "Succeeded"; readonly result: JobResult | undefined; readonly isHeldBySidecar?: true }
   | ({
       readonly kind: "Failed";

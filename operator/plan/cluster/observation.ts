@@ -246,6 +246,8 @@ export interface Pod {
   readonly sinceMs: number;
   /** Since when the pod has not responded to this operator although its container is running. */
   readonly silentSinceMs?: number;
+  /** When this operator last saw the starting member make progress in catching up. */
+  readonly progressedMs?: number;
   /** When the pod was taken out of the client Service, ahead of its member's removal. */
   readonly withdrawnMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
@@ -290,6 +292,8 @@ export type Volume = "Empty" | "Granted" | "Owned" | "Lost" | "Foreign";
 export interface Starting {
   readonly kind: "Starting";
   readonly memberId?: HexId;
+  /** A number that grows while the member catches up. Earlier releases do not report it. */
+  readonly progress?: number;
   /** What the process is waiting for. */
   readonly message?: string;
 }

@@ -7,7 +7,7 @@ import type { JobOutcome, JobTrouble } from "../backup/job-outcome.ts";
  */
 export type FetchOutcome =
   | { readonly kind: "NotBegun" }
-  | { readonly kind: "Running"; readonly trouble?: JobTrouble }
+  | { readonly kind: "Running"; readonly trouble?: JobTrouble; readonly isRetrying?: true }
   | { readonly kind: "Restored"; readonly revision: number | undefined }
   | ({ readonly kind: "Failed" } & JobTrouble);
 
@@ -27,7 +27,7 @@ export function fetchOutcome(job: JobOutcome, filled: FilledVolume | undefined):
     case "Terminating":
       return { kind: "NotBegun" };
     case "Running":
-      return { kind: "Running", ...(job.trouble && { trouble: job.trouble }) };
+      return job;
     case "Succeeded":
       return { kind: "Running" };
     case "Failed": {

@@ -5,7 +5,7 @@ import { clipped } from "../backup/status-message.ts";
 import type { JobTrouble } from "../backup/job-outcome.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 
-/** So long a seed that is in trouble (no store, no node, no image) is waited for. */
+/** So long a seed that is in trouble (no store, no node, no image) is waited for. A running attempt may finish. */
 const TROUBLE_LIMIT_MS = 3_600_000;
 
 /** Tracks an EtcdRestore after its cluster has begun restoring, and decides whether it waits, completes or fails. */
@@ -57,7 +57,7 @@ function founding(
     case "Running": {
       const { trouble } = fetch;
       if (!trouble) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, known);
-      if (nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
+      if (!fetch.isRetrying && nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
         return fail(cluster, { ...trouble, message: `still failing after an hour: ${trouble.message}` });
       return {
         ...fetching(`the Job ${job} is retrying the snapshot download: ${trouble.message}`, known),

@@ -32,6 +32,7 @@ import { observeReplacement } from "./observe-replacement.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
 import { podCreationTrouble } from "./pod-creation-trouble.ts";
 import type { RecentAnswers } from "../../recent-answers.ts";
+import type { ProgressMemory } from "../progress-memory.ts";
 import type { RefusalMemory } from "../refusal-memory.ts";
 import type { SilenceMemory } from "../silence-memory.ts";
 import { desiredObjects } from "../desired-objects.ts";
@@ -48,6 +49,7 @@ export interface Observed {
 export interface ObserverMemory {
   readonly refusals: RefusalMemory;
   readonly silences: SilenceMemory;
+  readonly progress: ProgressMemory;
   readonly authentication: RecentAnswers<AuthAnswer>;
 }
 
@@ -58,7 +60,7 @@ export interface ObserverMemory {
 export async function observeCluster(
   world: ControllerWorld,
   cluster: EtcdCluster,
-  { refusals, silences, authentication }: ObserverMemory,
+  { refusals, authentication, ...podMemory }: ObserverMemory,
 ): Promise<Observed> {
   const objects = objectsWithSecrets(world, cluster);
   const latched = latchedOf(cluster);
@@ -77,7 +79,7 @@ export async function observeCluster(
   const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
   const nowMs = world.clock.unixMs();
-  const pods = observedPods(cluster, objects, looks, silences, nowMs);
+  const pods = observedPods(cluster, objects, looks, podMemory, nowMs);
   const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);
   const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
   const outside = observeOutside(world, cluster, objects);
@@ -135,15 +137,25 @@ function observedPods(
   cluster: EtcdCluster,
   { statefulSet }: ClusterObjects,
   looks: readonly Look[],
-  silences: SilenceMemory,
+  { silences, progress }: Pick<ObserverMemory, "silences" | "progress">,
   nowMs: number,
 ): readonly Pod[] {
   const silent = looks.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
   const silence = silences.note(cluster.metadata.uid, silent, nowMs);
+  const reports = new Map(
+    looks.map(({ pod, process }) => [pod.metadata.uid, process.kind === "Starting" ? process.progress : undefined]),
+  );
+  const marks = progress.note(cluster.metadata.uid, reports, nowMs);
   return looks.map(({ ordinal, pod, process }) => {
+    const mark = marks.get(pod.metadata.uid);
     const silentSinceMs = silence.get(pod.metadata.uid);
     const seen = observedPod(ordinal, pod, cluster, statefulSet);
-    return { ...seen, ...(silentSinceMs !== undefined && { silentSinceMs }), process };
+    return {
+      ...seen,
+      ...(silentSinceMs !== undefined && { silentSinceMs }),
+      ...(mark && { progressedMs: mark.atMs }),
+      process,
+    };
   });
 }
 

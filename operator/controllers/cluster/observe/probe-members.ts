@@ -43,13 +43,13 @@ export async function probePod({ members, askPeer, releases }: MemberPorts, pod:
   if (answer.kind !== "Identity") return answer;
   if (answer.identity.podUid !== uid)
     return { kind: "Unreachable", message: "a different pod responds at its address" };
-  const { phase, volume, memberId, message } = answer.identity;
+  const { phase, volume, memberId, message, progress } = answer.identity;
   const told = { ...(memberId !== undefined && { memberId }), ...(message !== undefined && { message }) };
   switch (phase) {
     case "Waiting":
       return { kind: "Waiting", volume, ...told, ...formerOwner(answer.identity) };
     case "Starting":
-      return { kind: "Starting", ...told };
+      return { kind: "Starting", ...told, ...(progress !== undefined && { progress }) };
     case "Running": {
       const known = releases.of(uid);
       const health = await memberHealth({ client: members.of(client), peerUrl: peer, version: known, ask: askPeer });

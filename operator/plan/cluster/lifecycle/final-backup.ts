@@ -1,3 +1,4 @@
+import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../../types/job-deadline.ts";
 import { claimName } from "../../../types/names.ts";
 import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
@@ -9,8 +10,8 @@ import type { FinalBackup } from "../step.ts";
 
 /** How long the deletion waits for pods to stop, for a refusal to pass, or for a backup to get its Job. */
 const START_LIMIT_MS = 600_000;
-/** How long one backup may take. */
-const BACKUP_LIMIT_MS = 3_600_000;
+/** A backup's Job fails by itself if it stalls, so the deletion waits as long as the Job may run. */
+const BACKUP_LIMIT_MS = SNAPSHOT_JOB_DEADLINE_SECONDS * 1000;
 /** What the API server says of a namespace that takes nothing new, and does not go before the cluster does. */
 const NAMESPACE_GOES = "being terminated";
 

@@ -7,7 +7,7 @@ import type { Operation } from "../operation.ts";
 import { type Quorate, voters } from "../quorum.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 
-/** So long a learner may take to catch up before it is removed, to begin afresh or to make room. */
+/** How long a learner may go without progress before it is removed, to begin afresh or to make room. */
 const LEARNER_LIMIT_MS = 600_000;
 
 /**
@@ -63,7 +63,7 @@ function giveUp(arrival: Arrival, inFlight: Operation): Decision | undefined {
   if (isOverdue(arrival, inFlight)) {
     return remove(
       "LearnerStuck",
-      `it has not caught up ${since(inFlight.startedMs)}, which exceeds the limit of 10 minutes`,
+      `it has not caught up ${since(inFlight.startedMs)}, and has made no progress for 10 minutes`,
     );
   }
   return undefined;
@@ -78,8 +78,8 @@ function lostItsDisk(joining: Member, { process, uid }: Pod, { podUid, type }: O
 }
 
 /** Whoever is healthy is asked to vote at least once: it may have caught up while nobody looked. */
-function isOverdue({ observation, joining }: Arrival, { startedMs, phase }: Operation): boolean {
-  if (observation.nowMs - startedMs < LEARNER_LIMIT_MS) return false;
+function isOverdue({ observation, joining, pod }: Arrival, { startedMs, phase }: Operation): boolean {
+  if (observation.nowMs - Math.max(startedMs, pod?.progressedMs ?? startedMs) < LEARNER_LIMIT_MS) return false;
   return ["Promote", "FinishReplace"].includes(phase) || !isHealthy(observation, joining);
 }
 

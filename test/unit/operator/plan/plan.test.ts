@@ -344,6 +344,28 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "RemoveMember 1",
       ],
       [
+        "of five hours that makes progress stays",
+        withLearner({
+          pods: [
+            pod(0),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 9 * MINUTES_MS }),
+          ],
+          latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+        }),
+        "Wait LearnerCatchingUp",
+      ],
+      [
+        "whose progress stopped 10 minutes ago is removed",
+        withLearner({
+          pods: [
+            pod(0),
+            pod(1, { process: { kind: "Starting", memberId: "m1" }, progressedMs: NOW_MS - 10 * MINUTES_MS }),
+          ],
+          latched: inFlight({ memberId: "m1", startedMs: NOW_MS - 300 * MINUTES_MS }),
+        }),
+        "RemoveMember 1",
+      ],
+      [
         "of 10 minutes is removed",
         withLearner({
           pods: [pod(0), unreachable(1)],

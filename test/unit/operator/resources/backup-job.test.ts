@@ -137,7 +137,7 @@ test("its pod is no member: neither Services nor the StatefulSet take it for one
 test("each try is a pod of its own, and there is an end to it", () => {
   expect(jobOf(UPLOAD).spec).toMatchObject({
     backoffLimit: 3,
-    activeDeadlineSeconds: 21_600,
+    activeDeadlineSeconds: 604_800,
     template: { spec: { restartPolicy: "Never" } },
   });
 });

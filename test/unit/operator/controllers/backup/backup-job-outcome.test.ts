@@ -128,7 +128,13 @@ describe("how a Job stands", () => {
     [
       "no pod could begin for half an hour",
       job([], { creationTimestamp: ago(1800) }),
-      [pod("p", state({ waiting: { reason: "CreateContainerConfigError", message: 'secret "keys" not found' } }))],
+      [
+        pod(
+          "p",
+          state({ waiting: { reason: "CreateContainerConfigError", message: 'secret "keys" not found' } }),
+          1800,
+        ),
+      ],
       {
         kind: "Failed",
         endedMs: NOW,
@@ -148,7 +154,7 @@ describe("how a Job stands", () => {
       "a try failed and may pass, and the next one runs",
       job(),
       [pod("q", state({ running: {} }), 10), pod("p", words("StoreUnreachable", "no answer"))],
-      { kind: "Running", trouble: { reason: "StoreUnreachable", message: "no answer" } },
+      { kind: "Running", isRetrying: true, trouble: { reason: "StoreUnreachable", message: "no answer" } },
     ],
     [
       "a try failed in vain",
@@ -277,5 +283,29 @@ describe("how a Job stands", () => {
     ],
   ])("%s", (_what, given, pods, expected) => {
     expect(jobOutcome(given, pods, NOW)).toEqual(expected);
+  });
+});
+
+describe("a Job that is hours old", () => {
+  const old = job([], { creationTimestamp: ago(36_000) });
+  const first = pod("first", words("StoreUnreachable", "no answer"), 36_000);
+
+  test("continues when its download has just finished and its next container starts", () => {
+    const fetched = fetching(state({ terminated: { exitCode: 0, finishedAt: ago(2) } }));
+    const between = pod("p", state({ waiting: { reason: "PodInitializing" } }, fetched), 36_000);
+    expect(jobOutcome(old, [between], NOW)).toEqual({ kind: "Running" });
+  });
+
+  test("continues while a retry runs", () => {
+    const outcome = jobOutcome(old, [first, pod("second", state({ running: {} }), 30_000)], NOW);
+    expect(outcome).toMatchObject({ kind: "Running", isRetrying: true });
+  });
+
+  test("fails when a retry has not started for 30 minutes", () => {
+    expect(jobOutcome(old, [first, pod("second", {}, 1799)], NOW).kind).toBe("Running");
+    expect(jobOutcome(old, [first, pod("second", {}, 1800)], NOW)).toMatchObject({
+      kind: "Failed",
+      reason: "StoreUnreachable",
+    });
   });
 });

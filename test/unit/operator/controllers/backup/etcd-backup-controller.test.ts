@@ -217,7 +217,7 @@ describe("a backup fails with the sentence of its Job", () => {
     await it.jobEnds("b-upload", "Failed", "DeadlineExceeded");
     it.harness.clock.advance(20_000);
     await drive();
-    expect(status()["message"]).toBe("the Job b-upload did not finish within 21600 seconds");
+    expect(status()["message"]).toBe("the Job b-upload did not finish within 604800 seconds");
     expect(condition("Failed")).toBe("True DeadlineExceeded");
   });
 
