@@ -13,7 +13,9 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 
 /** Entries are written and read in chunks of this size, which is that of an append message. */
 const CHUNK_BYTES = 1024 * 1024;
-const MAX_CACHED_CHUNKS = 8;
+const READ_AHEAD_CHUNKS = 4;
+/** Enough for six followers at different positions. */
+const MAX_CACHED_CHUNKS = 6 * READ_AHEAD_CHUNKS;
 /** The backlog leaves this much disk space to the WAL and the store. */
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
 
@@ -82,11 +84,12 @@ export class LogBacklog {
   entries(lo: Index, hi: Index, maxSize: number): readonly Entry[] | undefined {
     const segment = this.#segmentOf(lo);
     if (!segment) return undefined;
-    const chunk = must(segment.chunks.findLast(({ first }) => first <= lo));
-    const cached = this.#cache.get(chunk);
-    if (cached) return limitEntries(cached.slice(lo - chunk.first, hi - chunk.first), maxSize);
-    void this.#load(segment, chunk);
-    return [];
+    const at = segment.chunks.findLastIndex(({ first }) => first <= lo);
+    const chunk = must(segment.chunks[at]);
+    const cached = this.#cache.get(chunk) ?? [];
+    for (const next of segment.chunks.slice(at, at + READ_AHEAD_CHUNKS))
+      if (!this.#cache.has(next)) void this.#load(segment, next);
+    return limitEntries(cached.slice(lo - chunk.first, hi - chunk.first), maxSize);
   }
 
   /** Copies the log in memory up to `last`, which the caller then compacts. Calls must not overlap. */
@@ -119,17 +122,27 @@ export class LogBacklog {
     return this.#segments.find(({ last }) => index <= last);
   }
 
+  /** Each write takes one chunk, or twice the entries that arrived during the previous one, so that it outpaces the clients. */
   async #write(file: DiskFile, segment: Segment): Promise<void> {
+    const { log } = this.#options;
     const { after, last, terms, chunks } = segment;
+    let seen = log.lastIndex();
     for (let first = after + 1; first <= last;) {
-      const entries = this.#options.log.entries(first, last + 1, CHUNK_BYTES);
-      if (!entries) throw new Error("a snapshot has replaced the log");
-      for (const { index, term } of entries) if (term !== terms.at(-1)?.term) terms.push({ index, term });
-      const encoded = encodeMessage(makeMessage({ type: MessageType.App, to: NO_NODE, entries }));
-      chunks.push({ first, position: segment.bytes, bytes: encoded.length, crc: crc32c(encoded) });
-      await file.write([encoded], segment.bytes);
-      segment.bytes += encoded.length;
-      first += entries.length;
+      const until = Math.min(last, first + 2 * Math.max(0, log.lastIndex() - seen));
+      seen = log.lastIndex();
+      const position = segment.bytes;
+      const buffers: Uint8Array[] = [];
+      while (first <= until) {
+        const entries = log.entries(first, last + 1, CHUNK_BYTES);
+        if (!entries) throw new Error("a snapshot has replaced the log");
+        for (const { index, term } of entries) if (term !== terms.at(-1)?.term) terms.push({ index, term });
+        const encoded = encodeMessage(makeMessage({ type: MessageType.App, to: NO_NODE, entries }));
+        chunks.push({ first, position: segment.bytes, bytes: encoded.length, crc: crc32c(encoded) });
+        buffers.push(encoded);
+        segment.bytes += encoded.length;
+        first += entries.length;
+      }
+      await file.write(buffers, position);
     }
   }
 
