@@ -1,20 +1,27 @@
+import { must } from "../base/assert.ts";
+import { Fifo } from "../base/fifo.ts";
 import type { Index } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { payloadSize } from "../raft/limit-entries.ts";
 import type { BasicStatus } from "../raft/status.ts";
 
 const MAX_UNAPPLIED_BYTES = 16 * 1024 * 1024;
+/** Further appends are dropped, and Raft sends them again. A Kvorum leader's window is smaller. */
+const MAX_WAITING_BYTES = 32 * 1024 * 1024;
+const MAX_WAITING_APPENDS = 1024;
 
 type Position = Pick<BasicStatus, "commit" | "applied">;
 
 /**
  * Bounds a follower's memory while it replays the entries that follow a snapshot. The leader can send its backlog much
- * faster than the follower applies it. The follower drops appends while the window is full, and Raft sends them again.
+ * faster than the follower applies it. While the window is full, appends wait unacknowledged, which pauses the leader.
  */
 export class CatchUpWindow {
   readonly #position: () => Position;
   /** Counts only committed entries, so it drains without another message. Undefined once the follower has caught up. */
   #unapplied: { readonly index: Index; readonly bytes: number }[] | undefined;
+  readonly #waiting = new Fifo<Message>();
+  #waitingBytes = 0;
 
   constructor(position: () => Position) {
     this.#position = position;
@@ -25,15 +32,30 @@ export class CatchUpWindow {
     this.#unapplied = [];
   }
 
-  /** Passes an append message to `step`, unless the window is full. */
+  /** Passes appends to `step` in order, as far as the window allows. A paused leader sends an empty one per heartbeat. */
   offer(append: Message, step: (append: Message) => void): void {
-    if (!this.#unapplied || append.entries.length === 0) return step(append);
-    const before = this.#position();
-    this.#unapplied = this.#unapplied.filter(({ index }) => index > before.applied);
-    if (this.#unapplied.reduce((sum, { bytes }) => sum + bytes, 0) >= MAX_UNAPPLIED_BYTES) return;
-    step(append);
-    const { commit } = this.#position();
-    if (commit >= append.commit) this.#unapplied = undefined;
-    else if (commit > before.commit) this.#unapplied.push({ index: commit, bytes: payloadSize(append.entries) });
+    if (!this.#unapplied) return step(append);
+    if (this.#waiting.length < MAX_WAITING_APPENDS && this.#waitingBytes < MAX_WAITING_BYTES) {
+      this.#waiting.push(append);
+      this.#waitingBytes += payloadSize(append.entries);
+    }
+    while (this.#waiting.length > 0 && this.#hasRoom()) {
+      const next = must(this.#waiting.take());
+      const bytes = payloadSize(next.entries);
+      this.#waitingBytes -= bytes;
+      const before = this.#position().commit;
+      step(next);
+      const { commit } = this.#position();
+      if (commit === before) continue;
+      if (commit >= next.commit) this.#unapplied = undefined;
+      else this.#unapplied?.push({ index: commit, bytes });
+    }
+  }
+
+  #hasRoom(): boolean {
+    if (!this.#unapplied) return true;
+    const { applied } = this.#position();
+    this.#unapplied = this.#unapplied.filter(({ index }) => index > applied);
+    return this.#unapplied.reduce((sum, { bytes }) => sum + bytes, 0) < MAX_UNAPPLIED_BYTES;
   }
 }

@@ -92,7 +92,9 @@ export class Consensus implements Log {
       onLoaded: this.#onBacklogLoaded,
     });
     this.#retention = new LogRetention({ clock, logger, backlog, log: this.#log, matchOf: this.#matchOf });
-    this.#raft = makeRaft({ ...options, lacksJointConsensus: (id) => this.#network.isEtcd(id) }, this.#log, backlog);
+    const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
+    const isCatchingUp = (id: NodeId): boolean => this.#retention.followers.includes(id);
+    this.#raft = makeRaft({ ...options, lacksJointConsensus, isCatchingUp }, this.#log, backlog);
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),
       removed: removedIds,

@@ -13,11 +13,11 @@ const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 
 /** Raft with the settings that a member runs it with. */
 export function makeRaft(
-  options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus">,
+  options: LogStart & Pick<RaftConfig, "random" | "lacksJointConsensus" | "isCatchingUp">,
   log: MemoryStorage,
   backlog: LogBacklog,
 ): RawNode {
-  const { selfId, electionTicks, preVote, recovered, random, lacksJointConsensus } = options;
+  const { selfId, electionTicks, preVote, recovered, random, lacksJointConsensus, isCatchingUp } = options;
   return new RawNode({
     id: selfId,
     electionTicks,
@@ -38,5 +38,6 @@ export function makeRaft(
     stepDownOnRemoval: true,
     random,
     lacksJointConsensus,
+    isCatchingUp,
   });
 }

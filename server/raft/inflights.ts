@@ -27,6 +27,11 @@ export class Inflights {
     return this.#count;
   }
 
+  /** Payload bytes in flight. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Whether nothing more may be sent until something is acknowledged. */
   get isFull(): boolean {
     return this.#count >= this.#maxMessages || this.#bytes >= this.#maxBytes;

@@ -46,6 +46,8 @@ export interface RaftConfig {
    * has to put its state as of now into that message.
    */
   readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
+  /** Whether a follower is replaying the entries after a snapshot. It gets empty probes and a smaller window. */
+  readonly isCatchingUp?: ((id: NodeId) => boolean) | undefined;
   readonly random: Random;
 }
 

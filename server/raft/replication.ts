@@ -8,6 +8,9 @@ import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";
 
+/** The bytes in flight to a follower that is catching up. Its backlog could otherwise overflow the transport's queue. */
+const CATCH_UP_WINDOW_BYTES = 8 * 1024 * 1024;
+
 /** Sends everyone what is new to them, at least the commit index. */
 export function broadcastAppend(raft: RaftState): void {
   for (const id of raft.tracker.ids) if (id !== raft.id) sendAppend(raft, id, { evenIfEmpty: true });
@@ -20,7 +23,9 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const index = progress.next - 1;
   const logTerm = raft.log.term(index);
   if (logTerm === undefined) return sendSnapshot(raft, to, progress);
-  const entries = nextEntries(raft, progress);
+  const isPaced =
+    (progress.state === "probe" || progress.inflights.bytes >= CATCH_UP_WINDOW_BYTES) && raft.config.isCatchingUp?.(to);
+  const entries = isPaced ? [] : nextEntries(raft, progress);
   if (entries?.length === 0 && !evenIfEmpty) return false;
   if (entries === undefined) return evenIfEmpty && sendSnapshot(raft, to, progress);
   const jointChange = entries.findLast(({ type }) => type === EntryType.ConfChangeV2);
@@ -30,6 +35,7 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const commit = raft.log.committed;
   send(raft, { type: MessageType.App, to, index, logTerm, entries, commit });
   progress.sentEntries(entries.length, payloadSize(entries));
+  if (isPaced) progress.isFlowPaused = true;
   progress.sentCommit(commit);
   return true;
 }
