@@ -9,6 +9,8 @@ import type { Mvcc } from "../mvcc/mvcc.ts";
 const LOADED_LEASE_WEIGHT = 1.5;
 /** However large the index is, the value cache keeps this part of its limit. */
 const MIN_CACHE_SHARE = 1 / 8;
+/** A deletion may use this part of the unused memory, because the garbage of the previous one may still be there. */
+const DELETION_SHARE = 1 / 2;
 /** Rows that wait for a flush may use this part of the free memory. */
 const BUFFER_SHARE = 1 / 4;
 
@@ -55,7 +57,8 @@ export class IndexMemory {
   /** How much the deletions of one request may use until they are flushed. */
   get freeBytes(): number {
     const { mvcc, lessor } = this.#parts;
-    return Math.max(MIN_DELETION_BYTES, this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes);
+    const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
+    return Math.max(MIN_DELETION_BYTES, unusedBytes * DELETION_SHARE);
   }
 
   /** Whether applying must wait for a flush, so that large deletions do not add up. */
