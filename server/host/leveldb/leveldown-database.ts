@@ -12,6 +12,8 @@ export interface DatabaseOptions {
   readonly cacheSize?: number;
   readonly writeBufferSize?: number;
   readonly maxFileSize?: number;
+  readonly blockSize?: number;
+  readonly maxOpenFiles?: number;
   readonly compression?: boolean;
 }
 

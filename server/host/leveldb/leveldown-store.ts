@@ -15,6 +15,7 @@ import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, settle } from "./leveldown-database.ts";
 import { checkFiles, withAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
+import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 import { openFilesMax } from "../open-files-max.ts";
 import { noRoom, RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
@@ -25,11 +26,6 @@ import { collectYoungAfter } from "../v8/young-collection.ts";
  */
 export const MAX_CONCURRENT_READS = 2;
 
-/** LevelDB's block cache; values that are read often are also cached above, decoded. */
-const CACHE_BYTES = 32 * 1024 * 1024;
-/** Memory holds two of them. Records come in the order of their keys, so more files on level 0 cost little. */
-const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
-const FILE_BYTES = 8 * 1024 * 1024;
 /** How far a scan reads ahead in one go through the pool. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
 /** What LevelDB takes over of a batch in one turn of the event loop: 2000 rows, or fewer large ones. */
@@ -38,16 +34,8 @@ const LEAST_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
 /** Beyond every key: ours begin with a bucket's name in ASCII. */
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
-const DATABASE = {
-  cacheSize: CACHE_BYTES,
-  writeBufferSize: WRITE_BUFFER_BYTES,
-  maxFileSize: FILE_BYTES,
-  compression: false,
-};
 /** A scan that would have to keep more former rows is cut. Compactions wait for scans long before that (`replica/store/compactor`). */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
-/** The store has a fifth of the open files, and LevelDB needs few of them: it maps its tables and closes them. */
-const HELD_FILES_SHARE = 1 / 10;
 const HOLDING = { leastFreeBytes: 1024 * 1024 * 1024, lookEveryMs: 1000 };
 
 /** What a running member adds; commands do without. */
@@ -61,7 +49,7 @@ export interface StoreCare {
 /** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
 export async function openLeveldownStore(folder: string, care?: StoreCare): Promise<Store> {
   await checkFiles(folder);
-  const database = await openDatabase(folder, DATABASE).catch((error: unknown) => {
+  const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withAdvice(error, folder);
   });
   return new LeveldownStore(folder, database, care);
@@ -302,7 +290,7 @@ class LeveldownStore implements Store {
     // The opening deletes half-written files, needs their room, and uses their names again.
     await this.#heldFiles?.stop();
     await this.#care?.spare.release();
-    this.#database = await openDatabase(this.#folder, DATABASE);
+    this.#database = await openDatabase(this.#folder, storeOptions());
     this.#smallBatch = new LeveldownBatch(this.#database);
     // What had filled the disk may have been our own half-written files.
     this.#care?.spare.hold();

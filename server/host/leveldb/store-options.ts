@@ -1,0 +1,32 @@
+import { machineMemoryBytes } from "../machine-memory.ts";
+import { openFilesMax } from "../open-files-max.ts";
+import type { DatabaseOptions } from "./leveldown-database.ts";
+
+const MIB = 1024 * 1024;
+
+/** The store may use a fifth of the process's open files. `held-files` gets one half, and LevelDB's tables the other. */
+export const HELD_FILES_SHARE = 1 / 10;
+const TABLE_FILES_SHARE = 1 / 10;
+
+/** LevelDB maps this many tables into memory. They need no descriptor, and their blocks bypass the block cache. */
+const MAPPED_TABLES = 1000;
+/** Each further open table keeps a descriptor, and about this much memory for its block index and its filter. */
+const TABLE_BYTES = 64 * 1024;
+const TABLE_MEMORY_SHARE = 1 / 32;
+
+/** Returns LevelDB's settings for a process that may use this much memory and this many open files. */
+export function storeOptions(memoryBytes = machineMemoryBytes(), openFiles = openFilesMax()): DatabaseOptions {
+  const unmappedTables = Math.min((memoryBytes * TABLE_MEMORY_SHARE) / TABLE_BYTES, openFiles * TABLE_FILES_SHARE);
+  return {
+    // The value cache and the kernel's page cache already hold what a larger one would.
+    cacheSize: 4 * MIB,
+    // Memory holds two of them. Records arrive in the order of their keys, so more files on level 0 cost little.
+    writeBufferSize: 4 * MIB,
+    maxFileSize: 8 * MIB,
+    // Each block costs a system call when it is written, and an entry in its table's index.
+    blockSize: 16 * 1024,
+    // Reopening a table costs several times as much as reading a record from it.
+    maxOpenFiles: MAPPED_TABLES + Math.floor(unmappedTables),
+    compression: false,
+  };
+}

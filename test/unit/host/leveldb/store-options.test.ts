@@ -1,0 +1,10 @@
+import { expect, test } from "vitest";
+import { storeOptions } from "../../../../server/host/leveldb/store-options.ts";
+
+test.each([
+  { mib: 512, files: 1_048_576, tables: 1256 },
+  { mib: 32_768, files: 1_048_576, tables: 17_384 },
+  { mib: 32_768, files: 1024, tables: 1102 },
+])("with $mib MiB and $files open files, $tables tables stay open", ({ mib, files, tables }) => {
+  expect(storeOptions(mib * 2 ** 20, files).maxOpenFiles).toBe(tables);
+});
