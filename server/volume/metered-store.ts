@@ -28,7 +28,7 @@ function meteredScan(scan: StoreScan, meter: StoreMeter): StoreScan {
       meter("scan", bytes);
       return rows;
     },
-    rewind: () => scan.rewind(),
+    rewind: (from) => scan.rewind(from),
     close: () => scan.close(),
   };
 }
