@@ -94,6 +94,7 @@ const verify: readonly Step[] = [
   { name: "scenarios", command: suite("e2e", "--all", "--judge-time") },
   { name: "scenarios-plain", command: suite("e2e", "--all", "--plain", "--judge-time") },
   { name: "demo", command: testFiles("test/package/demo") },
+  { name: "memory-limit", command: suite("memory-limit") },
   { name: "full-disk", command: suite("full-disk") },
   { name: "bench", command: ["node", "test/bench/bench.ts"] },
   { name: "bench-production", command: ["node", "test/bench/bench.ts", "production"] },
