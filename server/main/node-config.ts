@@ -1,6 +1,12 @@
 import type { Config } from "../config/config.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../host/machine-memory.ts";
-import { dataMemoryBytes, defaultValueCacheBytes, maxLogBytes, memoryLimits } from "../memory/limits.ts";
+import {
+  dataMemoryBytes,
+  defaultValueCacheBytes,
+  maxBufferedBytes,
+  maxLogBytes,
+  memoryLimits,
+} from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { callersMs } from "./listeners/early-peers.ts";
@@ -49,7 +55,10 @@ export function nodeConfig(config: Config): NodeConfig {
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : undefined,
     valueCacheBytes: config.valueCacheBytes || defaultValueCacheBytes(memoryBytes, hasMemoryLimit()),
     dataMemoryBytes: dataMemoryBytes(memoryBytes),
-    flushLimits: flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit),
+    flushLimits: {
+      ...flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit),
+      maxBufferedBytes: maxBufferedBytes(memoryBytes, hasMemoryLimit()),
+    },
     responseBudgetBytes,
     maxResponseBytes,
     savedIndexRecords: SAVED_INDEX_RECORDS,

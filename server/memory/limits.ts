@@ -37,6 +37,14 @@ export function maxLogBytes(memoryBytes: number, hasMemoryLimit: boolean): numbe
   return Math.min(memoryBytes / 16, hasMemoryLimit ? Infinity : 32 * MIB);
 }
 
+/**
+ * Returns how much applied data may wait for LevelDB. A flush needs several times as much, because LevelDB copies the rows
+ * into a batch that grows by doubling, and then into its write buffer.
+ */
+export function maxBufferedBytes(memoryBytes: number, hasMemoryLimit: boolean): number {
+  return Math.min(maxLogBytes(memoryBytes, hasMemoryLimit) / 4, 128 * MIB);
+}
+
 /** What the process needs whatever it stores: Node, the program, V8's young generation and LevelDB's buffers. */
 const BASE_BYTES = 96 * MIB;
 

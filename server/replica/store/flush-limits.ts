@@ -1,15 +1,22 @@
-/** When the write buffer is flushed to the store: as soon as one of the three limits is reached. */
+/** When the write buffer is flushed to the store: as soon as one of the first three limits is reached. */
 export interface FlushLimits {
   readonly intervalMs: number;
   readonly rows: number;
   readonly bytes: number;
+  /** At this size, applying waits for a flush, which bounds the buffer's memory. */
+  readonly maxBufferedBytes: number;
 }
 
 /**
  * The interval is etcd's. LevelDB copies a batch on the event loop, at about 2 ms per MiB of small rows, and each row
  * costs over a microsecond.
  */
-export const DEFAULT_FLUSH_LIMITS: FlushLimits = { intervalMs: 100, rows: 2000, bytes: 512 * 1024 };
+export const DEFAULT_FLUSH_LIMITS: FlushLimits = {
+  intervalMs: 100,
+  rows: 2000,
+  bytes: 512 * 1024,
+  maxBufferedBytes: 8 * 1024 * 1024,
+};
 
 /** Every flush is synced, so flushing more often would only take the disk from the WAL. */
 const MIN_INTERVAL_MS = 1;

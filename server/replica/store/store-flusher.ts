@@ -7,9 +7,6 @@ import { NodeTallies } from "../node-tallies.ts";
 import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../volume/replica.ts";
 
-/** Above this size, applying waits for a flush, which bounds the buffer's memory. */
-export const MAX_BUFFERED_BYTES = 128 * 1024 * 1024;
-
 /**
  * Flushes the write buffer to the store in the background. Each flush is one atomic batch that holds a whole prefix of
  * the log and the index that it reaches. After a crash, the WAL replays what was not flushed.
@@ -72,7 +69,7 @@ export class StoreFlusher {
   }
 
   get isOverfull(): boolean {
-    return this.#replica.machine.buffer.bytes >= MAX_BUFFERED_BYTES;
+    return this.#replica.machine.buffer.bytes >= this.#limits.maxBufferedBytes;
   }
 
   /**

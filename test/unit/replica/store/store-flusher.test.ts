@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/memory-store.ts";
 import type { StoreOperation } from "../../../../server/backend/store.ts";
 import type { Replica } from "../../../../server/volume/replica.ts";
+import { maxBufferedBytes } from "../../../../server/memory/limits.ts";
 import { flushLimits } from "../../../../server/replica/store/flush-limits.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { DiskError } from "../../../../server/ports/disk-error.ts";
@@ -85,11 +86,24 @@ describe("the store flusher", () => {
     expect(writes).toHaveLength(1);
   });
 
+  test.each([
+    { mib: 512, hasLimit: true, limitMib: 8 },
+    { mib: 65_536, hasLimit: false, limitMib: 8 },
+    { mib: 1024, hasLimit: true, limitMib: 16 },
+  ])("with $mib MiB of memory (limit: $hasLimit), applying waits at $limitMib MiB", ({ mib, hasLimit, limitMib }) => {
+    const limits = { ...flushLimits(0, 0), maxBufferedBytes: maxBufferedBytes(mib * 2 ** 20, hasLimit) };
+    const replica = { machine: source.machine, store, storeFolder: "", confState };
+    flusher = new StoreFlusher(replica, clock, () => undefined, undefined, limits);
+    let puts = 0;
+    for (; !flusher.isOverfull; puts++) source.put("a", "x".repeat(2 ** 20));
+    expect(puts).toBe(limitMib);
+  });
+
   test("keeps configured limits within the safe bounds", () => {
-    expect(flushLimits(0, 0)).toEqual({ intervalMs: 100, rows: 2000, bytes: 512 * 1024 });
+    expect(flushLimits(0, 0)).toMatchObject({ intervalMs: 100, rows: 2000, bytes: 512 * 1024 });
     expect(flushLimits(-5, -1)).toEqual(flushLimits(0, 0));
     expect(flushLimits(0.001, 1)).toMatchObject({ intervalMs: 1, rows: 1 });
-    expect(flushLimits(3_600_000, 1e9)).toEqual({ intervalMs: 10_000, rows: 100_000, bytes: 16 * 1024 * 1024 });
+    expect(flushLimits(3_600_000, 1e9)).toMatchObject({ intervalMs: 10_000, rows: 100_000, bytes: 16 * 1024 * 1024 });
   });
 
   test("says how far the store is, with the configuration there", async () => {
