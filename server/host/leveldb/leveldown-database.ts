@@ -13,6 +13,7 @@ export interface DatabaseOptions {
   readonly writeBufferSize?: number;
   readonly maxFileSize?: number;
   readonly blockSize?: number;
+  readonly blockRestartInterval?: number;
   readonly maxOpenFiles?: number;
   readonly compression?: boolean;
 }

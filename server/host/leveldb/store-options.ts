@@ -25,6 +25,8 @@ export function storeOptions(memoryBytes = machineMemoryBytes(), openFiles = ope
     maxFileSize: 8 * MIB,
     // Each block costs a system call when it is written, and an entry in its table's index.
     blockSize: 16 * 1024,
+    // A lookup scans up to this many rows of a block.
+    blockRestartInterval: 4,
     // Reopening a table costs several times as much as reading a record from it.
     maxOpenFiles: MAPPED_TABLES + Math.floor(unmappedTables),
     compression: false,
