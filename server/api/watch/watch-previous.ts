@@ -11,7 +11,7 @@ import { eventBytes } from "./watch-bytes.ts";
 /** Events that are completed between two pauses. */
 const SLICE_EVENTS = 512;
 /** A group takes no further revision once it has this size. Its previous values are fetched together. */
-const GROUP_BYTES = 512 * 1024;
+const GROUP_BYTES = 2 * 1024 * 1024;
 
 /** Events with their previous values, or the bytes for which there was no room. */
 type Completed = readonly Event[] | number;

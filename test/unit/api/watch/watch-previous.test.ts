@@ -18,7 +18,7 @@ test("a previous value keeps no other record in memory: a client that does not r
 
 test.each([
   { valueBytes: 100, groups: [100] },
-  { valueBytes: 20_000, groups: [26, 26, 26, 22] },
+  { valueBytes: 82_000, groups: [26, 26, 26, 22] },
 ])("previous values of $valueBytes bytes are completed in groups of $groups", ({ valueBytes, groups }) => {
   const tested = new TestMachine();
   const keys = Array.from({ length: 100 }, (_, i) => `k${String(100 + i)}`);
