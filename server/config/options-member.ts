@@ -146,7 +146,8 @@ export const MEMBER_OPTIONS = [
     default: "0",
     status: "works",
     help:
-      "Size, in bytes, up to which reads can grow the value cache. 0 means a quarter of the container's memory limit. " +
+      "Size, in bytes, up to which reads can grow the value cache. 0 means a quarter of the container's memory limit, " +
+      "or less below 832 MiB. " +
       "Without a limit, it means a quarter of the machine's memory, and at most 512 MiB.",
   },
   {

@@ -24,9 +24,17 @@ export function memoryLimits(memoryBytes: number): MemoryLimits {
   };
 }
 
-/** Returns how large the value cache may grow unless `--value-cache-bytes` is set. */
+/** What a member needs besides the value cache while it writes large values at full speed. Much of it is garbage. */
+const BUSY_BYTES = 416 * MIB;
+const MIN_VALUE_CACHE_BYTES = 16 * MIB;
+
+/**
+ * Returns how large the value cache may grow unless `--value-cache-bytes` is set. A small member gives it only half of what
+ * a heavy load leaves, because evicted values stay in memory until the next full collection.
+ */
 export function defaultValueCacheBytes(memoryBytes: number, hasMemoryLimit: boolean): number {
-  return Math.min(memoryBytes / 4, hasMemoryLimit ? Infinity : 512 * MIB);
+  const spareBytes = Math.max(MIN_VALUE_CACHE_BYTES, (memoryBytes - BUSY_BYTES) / 2);
+  return Math.min(memoryBytes / 4, spareBytes, hasMemoryLimit ? Infinity : 512 * MIB);
 }
 
 /**
