@@ -6,6 +6,8 @@ export interface RunningMember {
   readonly memberId: HexId;
   readonly clusterId: HexId;
   readonly isLearner: boolean;
+  /** A number that grows while a learner catches up. */
+  readonly progress?: number;
   readonly isLeader: boolean;
   /** A voter answers a linearizable read; a learner, which may not, knows a leader. */
   readonly healthy: boolean;

@@ -4,7 +4,7 @@ interface Mark {
 }
 
 /**
- * Tracks when each starting member last made progress, on the operator's own clock. Only a new maximum counts, so a
+ * Tracks when each joining member last made progress, on the operator's own clock. Only a new maximum counts, so a
  * container that keeps crashing at the same point makes none. A restarted operator counts from its first observation.
  */
 export class ProgressMemory {

@@ -246,7 +246,7 @@ export interface Pod {
   readonly sinceMs: number;
   /** Since when the pod has not responded to this operator although its container is running. */
   readonly silentSinceMs?: number;
-  /** When this operator last saw the starting member make progress in catching up. */
+  /** When this operator last saw the starting member or learner make progress in catching up. */
   readonly progressedMs?: number;
   /** When the pod was taken out of the client Service, ahead of its member's removal. */
   readonly withdrawnMs?: number;
@@ -301,6 +301,7 @@ export interface Starting {
 /** The process runs as a member but reports no details, because authentication is on and the operator cannot log in. */
 export interface LoginRequired {
   readonly kind: "LoginRequired";
+  readonly progress?: number;
   readonly memberId: HexId;
   readonly clusterId: HexId;
   /** Whether a linearizable read through this member succeeds. */

@@ -100,9 +100,9 @@ export class MemberRun {
     return this.#standing;
   }
 
-  /** A number that grows while a starting member receives, imports or loads a snapshot, or applies entries. */
+  /** A number that grows while a starting member or a learner receives or loads a snapshot, or applies entries. */
   get progress(): number | undefined {
-    if (!this.#node || this.#standing.kind !== "starting") return undefined;
+    if (!this.#node || (this.#standing.kind !== "starting" && !this.#node.isLearner)) return undefined;
     const { snapshots, bytes } = this.#node.tallies.catchUp;
     return snapshots > MAX_CATCH_UP_SNAPSHOTS ? undefined : bytes + this.#node.raftStatus.appliedIndex;
   }

@@ -31,7 +31,7 @@ export interface IdentityAnswer extends Pod {
   readonly message?: string;
   /** Clients that would be cut off if TLS were required. */
   readonly plainConnections?: number;
-  /** A number that grows while a starting member catches up with its leader. */
+  /** A number that grows while a starting member or a learner catches up with its leader. */
   readonly progress?: number | undefined;
 }
 

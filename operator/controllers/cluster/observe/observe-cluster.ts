@@ -143,7 +143,7 @@ function observedPods(
   const silent = looks.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
   const silence = silences.note(cluster.metadata.uid, silent, nowMs);
   const reports = new Map(
-    looks.map(({ pod, process }) => [pod.metadata.uid, process.kind === "Starting" ? process.progress : undefined]),
+    looks.map(({ pod, process }) => [pod.metadata.uid, "progress" in process ? process.progress : undefined]),
   );
   const marks = progress.note(cluster.metadata.uid, reports, nowMs);
   return looks.map(({ ordinal, pod, process }) => {

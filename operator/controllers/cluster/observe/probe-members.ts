@@ -55,7 +55,7 @@ export async function probePod({ members, askPeer, releases }: MemberPorts, pod:
       const health = await memberHealth({ client: members.of(client), peerUrl: peer, version: known, ask: askPeer });
       if (health.kind === "Running" && known === undefined && health.version !== "")
         releases.remember(uid, health.version);
-      return runningProcess(answer.identity, health);
+      return { ...runningProcess(answer.identity, health), ...(progress !== undefined && { progress }) };
     }
   }
 }
