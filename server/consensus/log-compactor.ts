@@ -6,6 +6,10 @@ import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { LogRetention } from "./log-retention.ts";
 
+/** Entries that the disk cannot take may use this multiple of `catchUpBytes` in memory, up to the maximum. */
+const HELD_BYTES_FACTOR = 2;
+const MAX_HELD_BYTES = 128 * 1024 * 1024;
+
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
@@ -42,9 +46,17 @@ export class LogCompactor {
     logger.info("saved snapshot", { "snapshot-index": index });
     const compactIndex = this.#lastToGo(index);
     if (compactIndex <= log.firstIndex() - 1) return;
-    if (retention.needs(compactIndex)) await retention.retainUpTo(compactIndex);
+    if (retention.needs(compactIndex) && !(await retention.retainUpTo(compactIndex, this.#canHold(compactIndex))))
+      return;
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
+  }
+
+  #canHold(last: Index): boolean {
+    const { log, catchUpBytes } = this.#options;
+    let bytes = 0;
+    for (let at = log.firstIndex(); at <= last; at++) bytes += log.dataBytes(at);
+    return bytes <= Math.min(MAX_HELD_BYTES, HELD_BYTES_FACTOR * catchUpBytes);
   }
 
   /** The newest entry up to a snapshot that is not kept for slow followers. */

@@ -74,13 +74,24 @@ export class LogRetention {
     return this.#neededAfter < index;
   }
 
-  /** Copies the entries up to `index` to the backlog. If it cannot take them, all holds end. */
-  async retainUpTo(index: Index): Promise<void> {
+  /**
+   * Copies the entries up to `index` to the backlog, and returns whether they may be compacted. If the disk cannot take
+   * them, they stay in memory as long as they fit. Otherwise all holds end.
+   */
+  async retainUpTo(index: Index, fitsInMemory: boolean): Promise<boolean> {
     const { backlog } = this.#options;
     const maxBytes = Math.max(BACKLOG_BYTES, ...Array.from(this.#holds.values(), ({ sizeBytes }) => sizeBytes));
     if (backlog.bytes >= maxBytes) this.#giveUp(`the backlog has reached ${String(maxBytes)} bytes`);
-    else await backlog.extendTo(index).catch((error: unknown) => this.#giveUp(messageOf(error)));
+    else {
+      try {
+        await backlog.extendTo(index);
+      } catch (error) {
+        if (fitsInMemory) return false;
+        this.#giveUp(messageOf(error));
+      }
+    }
     backlog.dropUpTo(this.#neededAfter);
+    return true;
   }
 
   get #neededAfter(): Index {

@@ -17,7 +17,7 @@ function entry(index: number): Entry {
 }
 
 /** A leader that began to send a snapshot at index 10, and has compacted its log at 20 and 30. */
-async function sendingLeader() {
+async function sendingLeader(catchUpBytes = 0) {
   const [log, clock, disk] = [new MemoryStorage(), new ManualClock(), new SimulatedDisk()];
   await disk.makeFolder("/snap");
   const given: { match: number | undefined; hasRoom: boolean } = { match: 0, hasRoom: true };
@@ -31,7 +31,7 @@ async function sendingLeader() {
   });
   const retention = new LogRetention({ ...shared, backlog, matchOf: () => given.match });
   const wal = { append: async () => {}, releaseBelow: async () => {} };
-  const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes: 0 });
+  const compactor = new LogCompactor({ ...shared, wal, retention, catchUpEntries: 0, catchUpBytes });
   const writeTen = (): Promise<void> => {
     log.append(Array.from({ length: 10 }, (_, i) => entry(log.lastIndex() + 1 + i)));
     return compactor.shorten({ index: log.lastIndex(), confState });
@@ -118,4 +118,17 @@ test("a snapshot from a newer leader hides the backlog", async () => {
   const { log, storage } = await sendingLeader();
   log.applySnapshot({ data: undefined, metadata: { index: 50, term: 9, confState } });
   expect([storage.firstIndex(), storage.term(20), storage.entries(20, 21, 0)]).toEqual([51, undefined, undefined]);
+});
+
+test.each([
+  ["move to the disk once it has room", true, 11],
+  ["are dropped at the memory bound", false, 51],
+])("entries that a full disk leaves in memory %s", async (_, hasRoom, first) => {
+  const { given, log, storage, writeTen } = await sendingLeader(1_000_000);
+  given.hasRoom = false;
+  await writeTen();
+  expect([log.firstIndex(), storage.firstIndex()]).toEqual([31, 11]);
+  given.hasRoom = hasRoom;
+  await writeTen();
+  expect([log.firstIndex(), storage.firstIndex()]).toEqual([51, first]);
 });
