@@ -13,7 +13,7 @@ const MAX_WAITING_APPENDS = 1024;
 type Position = Pick<BasicStatus, "commit" | "applied">;
 
 /**
- * Bounds a follower's memory while it replays the entries that follow a snapshot. The leader can send its backlog much
+ * Bounds a follower's memory while it replays entries that are already committed. The leader can send its backlog much
  * faster than the follower applies it. While the window is full, appends wait unacknowledged, which pauses the leader.
  */
 export class CatchUpWindow {
@@ -34,22 +34,26 @@ export class CatchUpWindow {
 
   /** Passes appends to `step` in order, as far as the window allows. A paused leader sends an empty one per heartbeat. */
   offer(append: Message, step: (append: Message) => void): void {
-    if (!this.#unapplied) return step(append);
+    if (!this.#unapplied) return this.#pass(append, step);
     if (this.#waiting.length < MAX_WAITING_APPENDS && this.#waitingBytes < MAX_WAITING_BYTES) {
       this.#waiting.push(append);
       this.#waitingBytes += payloadSize(append.entries);
     }
     while (this.#waiting.length > 0 && this.#hasRoom()) {
       const next = must(this.#waiting.take());
-      const bytes = payloadSize(next.entries);
-      this.#waitingBytes -= bytes;
-      const before = this.#position().commit;
-      step(next);
-      const { commit } = this.#position();
-      if (commit === before) continue;
-      if (commit >= next.commit) this.#unapplied = undefined;
-      else this.#unapplied?.push({ index: commit, bytes });
+      this.#waitingBytes -= payloadSize(next.entries);
+      this.#pass(next, step);
     }
+  }
+
+  /** An append that ends below the leader's commit index opens the window, and one that reaches it closes the window. */
+  #pass(append: Message, step: (append: Message) => void): void {
+    const before = this.#position().commit;
+    step(append);
+    const { commit } = this.#position();
+    if (commit === before) return;
+    if (commit >= append.commit) this.#unapplied = undefined;
+    else (this.#unapplied ??= []).push({ index: commit, bytes: payloadSize(append.entries) });
   }
 
   #hasRoom(): boolean {

@@ -93,7 +93,8 @@ export class Consensus implements Log {
     });
     this.#retention = new LogRetention({ clock, logger, backlog, log: this.#log, matchOf: this.#matchOf });
     const lacksJointConsensus = (id: NodeId): boolean => this.#network.isEtcd(id);
-    const isCatchingUp = (id: NodeId): boolean => this.#retention.followers.includes(id);
+    const isCatchingUp = (id: NodeId, next: Index): boolean =>
+      next < this.#log.firstIndex() || this.#retention.followers.includes(id);
     this.#raft = makeRaft({ ...options, lacksJointConsensus, isCatchingUp }, this.#log, backlog);
     this.#members = new KnownMembers({
       present: members.map(({ id }) => id),

@@ -46,8 +46,8 @@ export interface RaftConfig {
    * has to put its state as of now into that message.
    */
   readonly lacksJointConsensus?: ((id: NodeId) => boolean) | undefined;
-  /** Whether a follower is replaying the entries after a snapshot. It gets empty probes and a smaller window. */
-  readonly isCatchingUp?: ((id: NodeId) => boolean) | undefined;
+  /** Whether a follower is replaying a backlog, given its next index. It gets empty probes and a smaller window. */
+  readonly isCatchingUp?: ((id: NodeId, next: number) => boolean) | undefined;
   readonly random: Random;
 }
 

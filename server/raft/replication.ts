@@ -24,7 +24,8 @@ export function sendAppend(raft: RaftState, to: NodeId, { evenIfEmpty }: { reado
   const logTerm = raft.log.term(index);
   if (logTerm === undefined) return sendSnapshot(raft, to, progress);
   const isPaced =
-    (progress.state === "probe" || progress.inflights.bytes >= CATCH_UP_WINDOW_BYTES) && raft.config.isCatchingUp?.(to);
+    (progress.state === "probe" || progress.inflights.bytes >= CATCH_UP_WINDOW_BYTES) &&
+    raft.config.isCatchingUp?.(to, progress.next);
   const entries = isPaced ? [] : nextEntries(raft, progress);
   if (entries?.length === 0 && !evenIfEmpty) return false;
   if (entries === undefined) return evenIfEmpty && sendSnapshot(raft, to, progress);

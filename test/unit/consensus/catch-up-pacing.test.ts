@@ -13,7 +13,11 @@ test("a follower that is catching up gets empty probes, and then 8 MiB at a time
   log.setHardState({ term: 1, vote: 0n, commit: 30 });
   const start = { selfId: 1n, electionTicks: 10, preVote: false, recovered: { confState, appliedIndex: 30 } };
   const raft = makeRaft(
-    { ...start, random: { below: () => 0 }, isCatchingUp: (id: bigint) => id === 2n } as never,
+    {
+      ...start,
+      random: { below: () => 0 },
+      isCatchingUp: (id: bigint, next: number) => id === 2n && next <= 31,
+    } as never,
     log,
     {} as never,
   );
