@@ -16,7 +16,10 @@ export async function observeJob(
 ): Promise<JobOutcome> {
   const nowMs = clock.unixMs();
   const isLate = job && nowMs - Date.parse(job.metadata.creationTimestamp ?? "") >= POD_EXPECTED_MS;
-  const hasPod = pods.some(({ metadata }) => metadata.ownerReferences?.some(({ uid }) => uid === job?.metadata.uid));
+  const hasPod = pods.some(
+    ({ metadata, status }) =>
+      status?.phase !== "Failed" && metadata.ownerReferences?.some(({ uid }) => uid === job?.metadata.uid),
+  );
   const isOver = job?.status?.conditions?.some(({ status }) => status === "True") === true;
   const refusal = isLate && !hasPod && !isOver ? await creationFailure(client, "Job", job.metadata) : undefined;
   return jobOutcome(job, pods, nowMs, refusal, beginLimitMs);

@@ -127,6 +127,8 @@ function running(
 ): JobOutcome {
   const refused = refusal === undefined ? undefined : refusedPod(metadata.name, refusal);
   const trouble = tries.findLast((each) => each.trouble !== undefined)?.trouble ?? refused;
+  // An evicted pod leaves no trace, so the age of the Job does not tell how long it has been without one.
+  if (tries.length === 0 && !refused) return { kind: "Running" };
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
   const changedMs = Math.max(createdMs, ...tries.map((each) => each.changedMs));
   const hasBegun = tries.some((each) => each.hasBegun);
@@ -137,7 +139,9 @@ function running(
     return { kind: "Failed", endedMs: nowMs, isOver: false, reason, message };
   }
   const isWorking = tries.some((each) => each.isWorking);
-  if (hasBegun && !isWorking && nowMs - changedMs >= BEGIN_LIMIT_MS) {
+  // If every pod has ended, Kubernetes is about to create another, perhaps for an evicted one that is gone.
+  const isWaiting = tries.some((each) => each.isPending);
+  if (hasBegun && !isWorking && (isWaiting || refused) && nowMs - changedMs >= BEGIN_LIMIT_MS) {
     const waited = `no pod of the Job ${metadata.name} has run for ${String(BEGIN_LIMIT_MS / 60_000)} minutes`;
     const message = trouble ? `${waited}: ${trouble.message}` : waited;
     // Not the reason of a pod that cannot start: that would declare a volume unreachable which an earlier pod reached.
@@ -162,6 +166,8 @@ interface Try {
   readonly changedMs: number;
   readonly hasBegun: boolean;
   readonly isWorking: boolean;
+  /** Whether the work has yet to end. */
+  readonly isPending: boolean;
   readonly result: JobResult | undefined;
   readonly trouble: JobTrouble | undefined;
   readonly endedMs: number | undefined;
@@ -184,6 +190,7 @@ function tryOf(pod: StoredPod): Try {
     createdMs: Date.parse(pod.metadata.creationTimestamp ?? ""),
     changedMs: lastChangeMs(pod),
     isWorking: pod.metadata.deletionTimestamp === undefined && state?.running !== undefined,
+    isPending: state?.terminated === undefined && pod.status?.phase !== "Failed",
     hasBegun: state?.running !== undefined || state?.terminated !== undefined,
     result,
     trouble: result ? (result.ok ? undefined : troubleOf(result.error)) : podTrouble(pod),

@@ -296,6 +296,12 @@ describe("a Job that is hours old", () => {
     expect(jobOutcome(old, [between], NOW)).toEqual({ kind: "Running" });
   });
 
+  test("continues between the eviction of its pod and the replacement", () => {
+    expect(jobOutcome(old, [], NOW).kind).toBe("Running");
+    expect(jobOutcome(old, [first], NOW).kind).toBe("Running");
+    expect(jobOutcome(old, [first], NOW, "exceeded quota").kind).toBe("Failed");
+  });
+
   test("continues while a retry runs", () => {
     const outcome = jobOutcome(old, [first, pod("second", state({ running: {} }), 30_000)], NOW);
     expect(outcome).toMatchObject({ kind: "Running", isRetrying: true });
