@@ -38,7 +38,7 @@ function knownRevision({ restore, cluster, fetch }: RestoreObservation): number 
 }
 
 function founding(
-  { nowMs, fetch }: RestoreObservation,
+  { nowMs, fetch, restore }: RestoreObservation,
   cluster: EtcdCluster,
   known: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
 ): RestoreStep {
@@ -57,7 +57,8 @@ function founding(
     case "Running": {
       const { trouble } = fetch;
       if (!trouble) return fetching(`the Job ${job} is restoring the snapshot to the volume of ${seed}`, known);
-      if (!fetch.isRetrying && nowMs - begunMs(cluster) >= TROUBLE_LIMIT_MS)
+      const retrying = findCondition(restore.status?.conditions, "Retrying");
+      if (!fetch.isRetrying && retrying && nowMs - Date.parse(retrying.lastTransitionTime) >= TROUBLE_LIMIT_MS)
         return fail(cluster, { ...trouble, message: `still failing after an hour: ${trouble.message}` });
       return {
         ...fetching(`the Job ${job} is retrying the snapshot download: ${trouble.message}`, known),
@@ -73,10 +74,6 @@ function founding(
         ...known,
       };
   }
-}
-
-function begunMs({ metadata, status }: EtcdCluster): number {
-  return Date.parse(status?.restoring?.startedAt ?? metadata.creationTimestamp ?? "");
 }
 
 function fetching(

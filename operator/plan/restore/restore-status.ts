@@ -1,9 +1,17 @@
-import { setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
+import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/etcd-restore.ts";
 import type { JobTrouble } from "../backup/job-outcome.ts";
 import { clipped, waitingSince } from "../backup/status-message.ts";
 import type { RestoreProgress } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
+
+/** Trouble that only delays a pod's start. It is forgotten once it is over. */
+const START_DELAYS: ReadonlySet<string> = new Set([
+  "Unschedulable",
+  "FailedCreate",
+  "ErrImagePull",
+  "ImagePullBackOff",
+]);
 
 /** The first status of a new EtcdRestore. Each function below builds the status of one later stage. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
@@ -36,9 +44,17 @@ export function progressStatus(
     [
       { type: "Complete", status: "False", reason, message: said },
       { type: "Failed", status: "False", reason: "NotFailed", message: "the restore has not failed" },
+      ...(phase === "Fetching" ? retrying(restore, { reason, message: said }) : []),
     ],
     nowMs,
   );
+}
+
+/** The condition that records when the trouble began. It outlasts the Job, which is replaced after it has failed. */
+function retrying({ status }: EtcdRestore, now: JobTrouble): readonly ConditionUpdate<"Retrying">[] {
+  const earlier = findCondition(status?.conditions, "Retrying");
+  const { reason, message } = earlier && !START_DELAYS.has(earlier.reason) ? earlier : now;
+  return reason === "Fetching" ? [] : [{ type: "Retrying", status: "True", reason, message }];
 }
 
 /** A restore whose cluster is complete. */
@@ -103,12 +119,12 @@ export function failedRestoreStatus(
 function withConditions(
   { metadata: { generation = 0 }, status }: EtcdRestore,
   part: EtcdRestoreStatus,
-  updates: readonly ConditionUpdate<RestoreConditionType>[],
+  updates: readonly ConditionUpdate<RestoreConditionType | "Retrying">[],
   nowMs: number,
 ): EtcdRestoreStatus {
   const conditions = updates.reduce<readonly Condition[]>(
     (known, update) => setCondition(known, update, generation, nowMs),
-    status?.conditions ?? [],
+    (status?.conditions ?? []).filter(({ type }) => type !== "Retrying" || updates.some((each) => each.type === type)),
   );
   return { ...status, ...part, observedGeneration: generation, conditions };
 }
