@@ -5,9 +5,10 @@ import type { Job } from "./kubernetes-objects.ts";
 const RETRIES = 3;
 /** What a command ends with when only a person can help. */
 const EXIT_HOPELESS = 2;
-/** The Jobs whose time does not depend on the size of a snapshot, and their deadline. */
+/** The Jobs whose time does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
-const DEADLINE_SECONDS = 6 * 3600;
+/** The deadline of a Job that is not limited by its progress. */
+export const DEADLINE_SECONDS = 6 * 3600;
 
 /**
  * How long a Job tries whose work that container does, or all of them do if undefined. A drained node is no failure of the

@@ -10,7 +10,7 @@ import {
   SEEN_REVISION_VARIABLE,
 } from "../types/names.ts";
 import { DATA_FOLDER, fetchCommand, FETCHED_FOLDER, restoreCommand, type StoredSnapshot } from "./backup-commands.ts";
-import { jobLimits } from "./job-limits.ts";
+import { DEADLINE_SECONDS, jobLimits } from "./job-limits.ts";
 import type { Job, Labels, PodSpec } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
 import { memberImage } from "./member-image.ts";
@@ -39,13 +39,16 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     [LABELS.managedBy]: FIELD_MANAGER,
     [LABELS.cluster]: name,
   };
+  const pod = jobPod(cluster, source, platform);
   return {
     apiVersion: "batch/v1",
     kind: "Job",
     metadata: { ...metaOf(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
-      template: { metadata: withPodMetadata({ labels }, cluster.spec), spec: jobPod(cluster, source, platform) },
+      // Another image may be too old to notice that it has stalled.
+      ...(pod.containers.some(({ image }) => image !== platform.image) && { activeDeadlineSeconds: DEADLINE_SECONDS }),
+      template: { metadata: withPodMetadata({ labels }, cluster.spec), spec: pod },
     },
   };
 }

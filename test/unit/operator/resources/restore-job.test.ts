@@ -95,3 +95,8 @@ test("it goes with its cluster, and its pod is no member", () => {
   expect(spec.template.metadata.labels).toMatchObject({ [LABELS.cluster]: "x" });
   expect(spec.template.metadata.labels).not.toMatchObject(memberSelector("x"));
 });
+
+test("it has six hours if the members' image is not the operator's own", () => {
+  expect(jobOf({ version: "0.0.9" }).spec.activeDeadlineSeconds).toBe(6 * 3600);
+  expect(jobOf().spec.activeDeadlineSeconds).toBe(7 * 24 * 3600);
+});
