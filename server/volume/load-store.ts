@@ -3,6 +3,7 @@ import type { RecoveredState } from "../apply/state-loader.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../backend/buckets.ts";
 import { decodeRevision, encodeRevision } from "../backend/revision.ts";
+import { readAhead } from "./read-ahead.ts";
 import { OWN_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
 /** Bytes of rows taken in one turn of the event loop while a store is loaded: as many as LevelDB reads at a time. */
@@ -38,16 +39,9 @@ export async function loadStore(store: Store, machine: StateMachine): Promise<Re
 
 async function eachRow(store: Store, range: StoreRange, take: (row: StoreRow) => void): Promise<void> {
   const scan = store.scan(range);
-  let next = scan.next(LOAD_SLICE_BYTES);
   try {
-    for (let rows = await next; rows.length > 0; rows = await next) {
-      // It is read while these are taken.
-      next = scan.next(LOAD_SLICE_BYTES);
-      for (const row of rows) take(row);
-    }
+    for await (const rows of readAhead(scan, LOAD_SLICE_BYTES)) for (const row of rows) take(row);
   } finally {
-    // If a row could not be taken, nobody has waited for this one.
-    await next.catch(() => undefined);
     await scan.close();
   }
 }
