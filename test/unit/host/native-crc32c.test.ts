@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { accelerateCrc32c, crc32c } from "../../../server/base/crc32c.ts";
 import { useNativeCrc32c } from "../../../server/host/native-crc32c.ts";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BboltWriter } from "../../../server/snapshot/bbolt-writer.ts";
 import { reservedLayout } from "../../../server/snapshot/reserved-layout.ts";
