@@ -30,13 +30,13 @@ const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
  * A small sync into new blocks takes several times as long as one into allocated blocks, because it must also write
- * metadata. The log therefore writes zeros ahead of itself, unless its batches average this size or more. Large batches
- * would write every block twice for little gain.
+ * metadata. In a segment that was not preallocated, the log therefore writes zeros ahead of itself, unless its batches
+ * average this size or more. Large batches would write every block twice for little gain.
  */
 const LARGE_BATCH_BYTES = 32 * 1024;
 /** The weight of the latest batch in that average. */
 const LATEST_BATCH_WEIGHT = 1 / 8;
-/** In a segment that was not preallocated, each allocation costs a sync. It therefore covers many batches. */
+/** Each allocation costs a sync. It therefore covers many batches. */
 const FILL_BATCHES = 64;
 const MIN_FILL_BYTES = 256 * 1024;
 
@@ -290,9 +290,10 @@ export class Wal {
     }
     for (const { resolve } of batch) resolve();
     if (isFull) return this.#cut();
+    // Also under large batches: a preallocated segment keeps the log writable when the disk fills up.
+    if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
     if (isSynced) this.#averageBatchBytes += (bytes.length - this.#averageBatchBytes) * LATEST_BATCH_WEIGHT;
     if (this.#averageBatchBytes >= LARGE_BATCH_BYTES) return;
-    if (this.#offset > this.#segmentBytes / 2) this.#preparer.start();
     if (this.#filledEnd - this.#offset < LARGE_BATCH_BYTES) await this.#fill();
   }
 

@@ -109,7 +109,14 @@ test.each([
   const counts = counted(disk);
   for (let index = 1; index <= 100; index++) await wal.append({ entries: [entry(index, entryBytes)], sync: true });
   expect(counts.get("fillHole")).toBeLessThanOrEqual(maxFills);
-  expect(counts.has("allocate")).toBe(false);
+});
+
+test("the next segment is preallocated under large batches too", async () => {
+  const disk = await newDisk();
+  const wal = await Wal.create(disk, folder, { metadata, segmentBytes: 2_000_000 });
+  const counts = counted(disk);
+  for (let index = 1; index <= 25; index++) await wal.append({ entries: [entry(index, 100_000)], sync: true });
+  expect(counts.get("allocate")).toBe(1);
 });
 
 test("all that arrives during a sync shares the next one, in order", async () => {
