@@ -1,8 +1,14 @@
-# One image for everything Kvorum runs: Node.js, Kvorum and its packages, without a shell, npm or a package manager.
+# One image for everything Kvorum runs: Node.js, Kvorum, its packages and etcd's etcdctl, without a shell, npm or a package manager.
 # BASE needs the pinned Node.js (tools/node/package.json) as `node` and its `npm` on the PATH; `npm run suite -- pin-base` adds its digest, which a tagged release insists on.
 ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
 # Where the image's Node.js comes from, if BASE is not to be had for its architecture.
 ARG RUNTIME_BASE=${BASE}
+# The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
+ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
+
+FROM --platform=${TARGETPLATFORM} ${ETCD_IMAGE} AS etcd
+FROM scratch AS etcdctl
+COPY --from=etcd /usr/local/bin/etcdctl /etcdctl
 
 # The production packages. Only the CRC binary depends on the architecture, and nothing is installed or built under emulation.
 # Only the bytecode of a start is the build machine's: members on another architecture pass it over, and start a little later.
@@ -39,6 +45,7 @@ RUN node tools/build.ts --no-check --no-packages --no-shell
 
 FROM scratch
 COPY --from=runtime /runtime /
+COPY --from=etcdctl --chmod=755 /etcdctl /usr/local/libexec/etcdctl
 WORKDIR /kvorum
 COPY --from=production /kvorum/package.json package.json
 COPY --from=production /kvorum/node_modules node_modules

@@ -63,12 +63,19 @@ const OPERATOR: Program = {
   output: { dir: "lib", format: "esm" },
 };
 
+/** `kubectl kvorum`, and the image's `etcdctl`. Neither may load LevelDB. */
+const COMMAND_LINE: Program = {
+  entries: { "kubectl-kvorum": "operator/plugin/main", "image-etcdctl": "operator/cli/image-etcdctl" },
+  external: /^(@kubernetes|@grpc|tar-stream|yaml)(\/|$)/,
+  output: { dir: "lib", format: "esm" },
+};
+
 /**
  * Puts what was compiled into few files, in `lib` of the folder: where 800 modules are read one by one, a start takes half as long
  * again, and the member 14 MiB more. Server and operator share no file, so neither loads what only the other needs.
  */
 export async function bundle(folder: string): Promise<void> {
-  for (const { entries, external, output } of [SERVER, OPERATOR]) {
+  for (const { entries, external, output } of [SERVER, OPERATOR, COMMAND_LINE]) {
     const input = Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(folder, `${module}.js`)]),
     );
@@ -95,10 +102,10 @@ export async function bundle(folder: string): Promise<void> {
   }
 }
 
-/** Bundles the demo and the programs that it starts into `lib/tools`, because Node does not run TypeScript under node_modules. */
+/** Bundles the demo, and the programs that it and the plugin start, into `lib/tools`, because Node does not run TypeScript under node_modules. */
 export async function bundleTools(folder: string): Promise<void> {
   const built = await rolldown({
-    input: ["demo.ts", "kubernetes/provisioner.ts", "runtime-root.ts"].map((file) =>
+    input: ["demo.ts", "kubernetes/provisioner.ts", "pinned-etcdctl.ts", "runtime-root.ts"].map((file) =>
       join(repositoryRoot, "tools", file),
     ),
     platform: "node",

@@ -10,7 +10,7 @@ const HELP = `Usage: kvorum demo [--context NAME | --on kind|machine] [--image R
        kvorum demo --down [--context NAME | --on kind|machine] [--namespace NAME]
 
 Installs the operator, creates a cluster, writes data, scales the cluster, deletes a pod, takes a backup and restores it
-into a second cluster. The demo prints each command before it runs it.
+into a second cluster. It ends with "kubectl kvorum status". The demo prints each command before it runs it.
 
 --on kind         start a throwaway Kubernetes in Docker; needs kind
 --on machine      start one directly on this machine; needs Linux, root and apt-get

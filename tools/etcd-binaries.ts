@@ -1,9 +1,10 @@
 import { join } from "node:path";
+import { ownArchitecture, type Architecture } from "./architecture.ts";
 import { etcdRelease } from "./downloads/released-file.ts";
 import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
 
 /** The etcd that we are held against, and the release whose load generator we use. */
-const ETCD = "v3.6.16";
+export const ETCD = "v3.6.16";
 const BENCHMARK = "v3.6.8";
 /** What `--compatibility=3.7` is held against. */
 export const NEWER_ETCD = "v3.7.4";
@@ -46,8 +47,15 @@ export function releasedEtcdBinaries(): string {
 }
 
 /** etcdctl alone. */
-export function etcdctlBinary(): string {
-  return goBinary(MODULES, "etcdctl");
+export function etcdctlBinary(architecture: Architecture | undefined = ownArchitecture): string {
+  if (architecture === undefined || architecture === ownArchitecture) return goBinary(MODULES, "etcdctl");
+  const foreign = MODULES.map((each) => ({
+    ...each,
+    name: `${each.name}-${architecture}`,
+    hasOwnFolder: true,
+    architecture,
+  }));
+  return goBinary(foreign, "etcdctl");
 }
 
 /** etcd 3.5: with --enable-v2 it is a discovery service of the old kind. */

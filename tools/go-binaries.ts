@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import type { Architecture } from "./architecture.ts";
 import { cacheFolder } from "./cache-folder.ts";
 import { condaPrograms } from "./conda-programs.ts";
 import type { Released } from "./downloads/released-file.ts";
@@ -11,6 +12,8 @@ export interface GoModule {
   readonly name: string;
   /** Whether its programs have a folder of that name to themselves, so that several releases can be kept. */
   readonly hasOwnFolder?: boolean;
+  /** The processor that the programs are for, if it is not this machine's. */
+  readonly architecture?: Architecture;
   /** What `go get` is asked for, each as `path@version`. */
   readonly require: readonly string[];
   /** A module whose go.mod points at folders beside itself (`=> ./staging/…`); they are published as v0.<minor>.<patch>. */
@@ -112,8 +115,11 @@ function download(module: GoModule): void {
   const names = missingPrograms(module).map(({ name }) => name);
   if (module.released === undefined || names.length === 0) return;
   makeFolders();
-  releasedPrograms(module.released, names, (name, path) =>
-    putProgram(module, name, (fresh) => copyFileSync(path, fresh)),
+  const { released, architecture } = module;
+  releasedPrograms(
+    (name, own) => released(name, architecture ?? own),
+    names,
+    (name, path) => putProgram(module, name, (fresh) => copyFileSync(path, fresh)),
   );
 }
 
@@ -155,7 +161,7 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   const source = join(cacheFolder(), "go", module.name);
   mkdirSync(source, { recursive: true });
   mkdirSync(binFolder(), { recursive: true });
-  const go = (...args: readonly string[]): string => runGo(source, args);
+  const go = (...args: readonly string[]): string => runGo(source, args, module.architecture);
   writeFileSync(join(source, "go.mod"), `module ${module.name}-tools\n\ngo 1.24.0\n`);
   if (module.staging !== undefined) go("mod", "edit", ...stagingReplacements(module.staging, go));
   for (const file of module.sources ?? []) copyFileSync(file, join(source, basename(file)));
@@ -191,13 +197,13 @@ function stagingReplacements(staging: string, go: (...args: readonly string[]) =
   return Array.from(lines, ([, path = ""]) => `-replace=${path}=${path}@v0.${version}`);
 }
 
-function runGo(cwd: string, args: readonly string[]): string {
+function runGo(cwd: string, args: readonly string[], architecture?: Architecture): string {
   return execFileSync("go", args, {
     cwd,
     encoding: "utf8",
     maxBuffer: 16 << 20,
     stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, GOFLAGS: "-mod=mod", CGO_ENABLED: "0" },
+    env: { ...process.env, GOFLAGS: "-mod=mod", CGO_ENABLED: "0", ...(architecture && { GOARCH: architecture }) },
   });
 }
 

@@ -139,14 +139,18 @@ export const COMMANDS = {
   etcdutl: `${SERVER_FOLDER}/etcdutl.js`,
   kvorum: `${SERVER_FOLDER}/start-kvorum.js`,
   "kvorum-operator": "lib/kvorum-operator.js",
+  "kubectl-kvorum": "lib/kubectl-kvorum.js",
 } as const;
+
+/** Only an image has etcd's etcdctl, which this command starts. */
+const IMAGE_COMMANDS = { ...COMMANDS, etcdctl: "lib/image-etcdctl.js" } as const;
 
 /** Writes the executables into a build's bin folder. */
 export function writeLaunchers(dist: string, textOf: typeof launcher): void {
   mkdirSync(join(dist, "bin"), { recursive: true });
-  for (const [command, main] of Object.entries(COMMANDS)) {
+  for (const [command, main] of Object.entries(textOf === directLauncher ? IMAGE_COMMANDS : COMMANDS)) {
     const path = join(dist, "bin", command);
-    writeFileSync(path, textOf(main, command === "kvorum-operator" ? OPERATOR_NODE_FLAGS : NODE_FLAGS));
+    writeFileSync(path, textOf(main, main.startsWith(SERVER_FOLDER) ? NODE_FLAGS : OPERATOR_NODE_FLAGS));
     chmodSync(path, 0o755);
   }
 }

@@ -94,6 +94,7 @@ const verify: readonly Step[] = [
   { name: "list-times", command: suite("list-times") },
   { name: "backup", command: suite("backup") },
   { name: "object-stores", command: testFiles("test/stores/") },
+  { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
   { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
   {

@@ -7,6 +7,7 @@ export const FAILPOINTS = {
   "after-apply-object": "one of the cluster's objects is applied",
   "after-write-operation": "the step is recorded in status.operation, but has not started",
   "after-scale-stateful-set": "the StatefulSet has its new number of replicas",
+  "after-delete-stateful-set": "the StatefulSet is deleted, and its pods still run",
   "after-back-up-survivor": "a survivor's EtcdBackup exists, but no pod is stopped",
   "after-begin-replacement": "status.restoring is written, but the pods still run with the old data",
   "after-abandon-replacement": "an in-place restore is aborted, and the cluster uses its old data again",

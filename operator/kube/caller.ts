@@ -22,6 +22,8 @@ export interface CallerOptions {
   /** From 0 to 1: spreads retries. */
   readonly random: () => number;
   readonly userAgent: string;
+  /** The name under which writes appear in `managedFields`. Defaults to the operator's. */
+  readonly fieldManager?: string;
   /** Hears of every attempt. */
   readonly observe?: (call: FinishedCall) => void;
   /** Asked before each attempt to write: false as soon as we are not the leader any more. */

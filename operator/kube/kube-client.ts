@@ -55,9 +55,11 @@ export interface DeleteOptions extends CallLimits {
 /** The API server's verbs, for objects of any kind. Every failure is a `KubeError`. */
 export class KubeClient {
   readonly #caller: Caller;
+  readonly #fieldManager: string;
 
   constructor(options: CallerOptions) {
     this.#caller = new Caller(options);
+    this.#fieldManager = options.fieldManager ?? FIELD_MANAGER;
   }
 
   /** The object as it is now. */
@@ -132,7 +134,7 @@ export class KubeClient {
     patch: unknown,
     limits: CallLimits = {},
   ): Promise<T> {
-    const query = { fieldManager: FIELD_MANAGER };
+    const query = { fieldManager: this.#fieldManager };
     return (await this.#caller.call({ verb: "patch", kind, place, query, body: patch, ...limits })) as T;
   }
 
@@ -145,7 +147,7 @@ export class KubeClient {
     object: WantedObject,
     { force = true, ...limits }: CallLimits & { readonly force?: boolean } = {},
   ): Promise<T> {
-    const query = { fieldManager: FIELD_MANAGER, force };
+    const query = { fieldManager: this.#fieldManager, force };
     const place = namedPlace(object);
     return (await this.#caller.call({ verb: "apply", kind, place, query, body: typed(kind, object), ...limits })) as T;
   }

@@ -1,5 +1,7 @@
+import { existsSync } from "node:fs";
 import type { Agent, OutgoingHttpHeaders } from "node:http";
 import type { RequestOptions } from "node:https";
+import { delimiter } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { ConnectionError, type Connection, type Credentials } from "./connection.ts";
 
@@ -37,8 +39,10 @@ export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
 function load({ file, context }: KubeconfigChoice): KubeConfig {
   const config = new KubeConfig();
   try {
-    if (file === undefined) config.loadFromDefault();
-    else config.loadFromFile(file);
+    const listed = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => existsSync(path));
+    if (file !== undefined) config.loadFromFile(file);
+    else if (listed.length > 0) for (const path of listed) mergeFile(config, path);
+    else config.loadFromDefault();
   } catch (error) {
     const which = file === undefined ? "the kubeconfig" : `the kubeconfig ${file}`;
     throw new ConnectionError(`${which} cannot be read: ${messageOf(error)}`, { cause: error });
@@ -50,6 +54,16 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
     config.setCurrentContext(context);
   }
   return config;
+}
+
+/** As in kubectl, the first file that defines a name or the current context wins. The library refuses a name that comes twice. */
+function mergeFile(config: KubeConfig, path: string): void {
+  const added = new KubeConfig();
+  added.loadFromFile(path);
+  config.clusters = [...config.clusters, ...added.clusters];
+  config.users = [...config.users, ...added.users];
+  config.contexts = [...config.contexts, ...added.contexts];
+  config.currentContext ||= added.currentContext;
 }
 
 async function credentialsOf(config: KubeConfig, isProxied: boolean): Promise<Credentials> {

@@ -20,8 +20,9 @@ import { replaceData } from "./cluster/lifecycle/replace-data.ts";
 import { grow, shrink } from "./cluster/membership/replicas.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
 import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-members.ts";
-import { afterExpansion } from "./cluster/space/auto-grow.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
+import { discardSuperseded, renewVolumes } from "./cluster/storage/renew-volumes.ts";
+import { adoptPods, replaceStatefulSet } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
 
 /**
@@ -43,7 +44,7 @@ export function plan(observation: Observation): Decision {
 
 /** Chooses the next step for the cluster's pods and members. A restore in place or a recovery takes precedence. */
 function course(observation: Observation): Decision {
-  return replaceData(observation, life) ?? recover(observation, life(observation));
+  return adoptPods(observation) ?? replaceData(observation, life) ?? recover(observation, life(observation));
 }
 
 /** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */
@@ -53,26 +54,28 @@ function life(observation: Observation): Decision {
     adopt(observation) ??
     bootstrap(observation) ??
     hibernation(observation) ??
-    (hasQuorum(observation)
-      ? freeSpace(observation, afterExpansion(observation, planWithQuorum(observation)))
-      : quorumLost(observation))
+    (hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation))
   );
 }
 
 /**
  * The rules for a cluster that has a quorum. The order matters: finish a change in progress, then repair failures, and
- * only then apply the desired size and pod template.
+ * only then apply the desired size, volumes and pod template. Volumes come before the template, because a pod with a new
+ * node selector may be unable to reach its old volume.
  */
 function planWithQuorum(observation: Quorate): Decision {
   return (
     foreignChanges(observation) ??
+    replaceStatefulSet(observation) ??
     unlessBackingOff(observation, grow(observation)) ??
     learner(observation) ??
     repair(observation) ??
     foreignMembers(observation) ??
     unlessBackingOff(observation, shrink(observation)) ??
+    discardSuperseded(observation) ??
     join(observation) ??
     leave(observation) ??
+    renewVolumes(observation) ??
     authenticationOff(observation) ??
     rollout(observation) ??
     authenticationOn(observation) ??

@@ -1,10 +1,11 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { quantityValue } from "../types/quantity.ts";
+import type { ExistingClaim } from "./member-claim.ts";
+import { renewalCause } from "./volume-renewal.ts";
 import { wantedVolumeSize } from "./volume-size.ts";
 
 /** The part of a claim that says how large it is to be. */
-export interface ClaimSize {
-  readonly spec?: { readonly resources?: { readonly requests?: Readonly<Record<string, string>> } };
+export interface ClaimSize extends ExistingClaim {
   readonly status?: { readonly phase?: string };
 }
 
@@ -20,6 +21,7 @@ export interface ClaimGrowth {
 export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth | undefined {
   // The API server expands only bound claims.
   if (claim.status?.phase === "Pending") return undefined;
+  if (renewalCause(cluster, claim) !== undefined) return undefined;
   const current = quantityValue(claim.spec?.resources?.requests?.["storage"] ?? "");
   const size = wantedVolumeSize(cluster);
   const wanted = quantityValue(size);

@@ -49,7 +49,7 @@ export interface Claim extends Omit<ClaimTemplate, "metadata"> {
 export interface ClaimTemplate {
   readonly apiVersion: "v1";
   readonly kind: "PersistentVolumeClaim";
-  readonly metadata: { readonly name: string; readonly labels: Labels };
+  readonly metadata: { readonly name: string; readonly labels: Labels; readonly annotations?: Labels };
   readonly spec: {
     readonly accessModes: readonly ["ReadWriteOnce"];
     readonly volumeMode: "Filesystem";

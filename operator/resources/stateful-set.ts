@@ -1,20 +1,19 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS, memberSelector, peerServiceName, statefulSetName, LABELS } from "../types/names.ts";
 import type { StatefulSet, PodTemplate } from "./kubernetes-objects.ts";
-import { claimTemplate } from "./member-claim.ts";
+import { claimTemplate, wantedClaim, type ClaimSettings } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
 import { podTemplate, type SettledParts } from "./pod-template.ts";
 import { restartBaseline } from "./restart-request.ts";
 import { templateSource, type RolloutCause } from "./template-source.ts";
-import { wantedVolumeSize } from "./volume-size.ts";
 import { metaOf } from "./written-meta.ts";
 
 /** What decides about a StatefulSet beside the cluster's spec. */
 export interface StatefulSetState {
   /** How many pods there are to be at the moment, which the plan decides step by step. */
   readonly replicas: number;
-  /** The size in the claim template of the StatefulSet that there is: it cannot change, see `claimGrowth`. */
-  readonly claimSize?: string;
+  /** The claim template of the existing StatefulSet, which is immutable. */
+  readonly claim?: ClaimSettings;
   readonly settled?: SettledParts;
   /** Who changed the template last; the spec if nothing is said. */
   readonly cause?: RolloutCause;
@@ -49,7 +48,7 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
       persistentVolumeClaimRetentionPolicy: { whenDeleted: "Retain", whenScaled: "Retain" },
       selector: { matchLabels: memberSelector(name) },
       template: withServingLabel(podTemplate(cluster, platform, state.settled)),
-      volumeClaimTemplates: [claimTemplate(cluster, state.claimSize ?? wantedVolumeSize(cluster))],
+      volumeClaimTemplates: [claimTemplate(cluster, state.claim ?? wantedClaim(cluster))],
     },
   };
 }

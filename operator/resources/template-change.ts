@@ -8,7 +8,7 @@ import { podTemplate, type SettledParts } from "./pod-template.ts";
 import { quotaOf } from "./server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
 import { isSpecOf, type RolloutCause } from "./template-source.ts";
-import { grownQuotaBytes } from "./volume-size.ts";
+import { grownQuotaBytes, quotaCeilingBytes } from "./volume-size.ts";
 
 /** A StatefulSet that there is, as far as its pod template goes. */
 export interface ExistingSet {
@@ -35,7 +35,7 @@ export interface TemplateChange {
 
 /** What decides about the template beside the spec. */
 export interface TemplateState {
-  readonly diskBytes: () => number;
+  readonly diskBytes: number;
   /** How the next pods take clients: the way to what the spec says has steps. */
   readonly tlsMode?: TlsMode;
   /** Where they have their certificates from. */
@@ -45,7 +45,7 @@ export interface TemplateState {
 /**
  * Compares the template with the one that the spec gives now. The ServiceAccount stays. The default quota is not reason enough
  * for another template: it follows the size of the disks (`diskBytes`) when pods are restarted for something else.
- * With `autoGrow`, it follows at once.
+ * With `autoGrow`, and for smaller volumes, it follows at once.
  */
 export function templateChange(
   cluster: EtcdCluster,
@@ -59,11 +59,13 @@ export function templateChange(
   const last: RolloutCause = annotations[ANNOTATIONS.rolloutCause] === "Operator" ? "Operator" : "Spec";
   const { serviceAccountName: account, containers = [] } = set.spec?.template.spec ?? {};
   const currentBytes = quotaOf(containers[0]?.command ?? []);
-  const grownBytes = grownQuotaBytes(cluster, diskBytes(), currentBytes);
-  const followedBytes = cluster.spec.storage.autoGrow && grownBytes;
+  const grownBytes = grownQuotaBytes(cluster, diskBytes, currentBytes);
+  const ceilingBytes = quotaCeilingBytes(cluster, diskBytes);
+  const loweredBytes = (currentBytes ?? 0) > ceilingBytes ? ceilingBytes : undefined;
+  const followedBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
   const keptBytes = followedBytes ?? (isSameSpec ? currentBytes : undefined);
   const fresh = (): SettledParts => ({
-    quota: grownBytes === undefined ? { diskBytes: diskBytes() } : { keptBytes: grownBytes },
+    quota: grownBytes === undefined ? { diskBytes } : { keptBytes: grownBytes },
     release: wantedRelease(cluster, set.spec?.template),
     ...(account !== undefined && { account }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
@@ -71,6 +73,6 @@ export function templateChange(
   const settled = keptBytes === undefined ? fresh() : { ...fresh(), quota: { keptBytes } };
   const isAsWanted = isFromTemplate(podTemplate(cluster, platform, settled).metadata, set.spec?.template);
   if (isAsWanted) return { by: "None", last, settled };
-  const hasGrown = followedBytes !== undefined && followedBytes !== currentBytes;
-  return { by: isSameSpec && !hasGrown ? "Operator" : "Spec", last, settled: fresh() };
+  const isResized = followedBytes !== undefined && followedBytes !== currentBytes;
+  return { by: isSameSpec && !isResized ? "Operator" : "Spec", last, settled: fresh() };
 }

@@ -60,7 +60,7 @@ export interface TlsState {
 
 /** An existing claim. */
 export interface NamedClaim extends ClaimSize {
-  readonly metadata: { readonly name: string };
+  readonly metadata: ClaimSize["metadata"] & { readonly name: string };
 }
 
 /** The desired state of one object. */

@@ -32,6 +32,8 @@ export const CLUSTER_REASONS = {
   WaitingForPod: "a pod does not exist or does not respond yet",
   MembershipBlocked: "a membership change has to wait",
   ReplacingMember: "a member whose disk is lost is being replaced",
+  RenewingVolume: "a member is being replaced to give it a new volume",
+  RenewalBlocked: "a volume has to be replaced, and that needs manual intervention",
   RolloutInProgress: "outdated pods are being restarted one at a time",
   UpgradeWaiting: "the operator was upgraded, and is restarting another cluster first",
   RolloutBlocked: "a restart has to wait, because it would lose the quorum or a disk",

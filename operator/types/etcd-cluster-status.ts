@@ -14,7 +14,7 @@ const OPERATION = {
     type: {
       type: "string",
       description: "The type of the operation.",
-      enum: ["Bootstrap", "ScaleUp", "ScaleDown", "Replace", "Rollout", "Hibernate", "Resume", "Delete"],
+      enum: ["Bootstrap", "ScaleUp", "ScaleDown", "Replace", "Renew", "Rollout", "Hibernate", "Resume", "Delete"],
     },
     phase: text("The current step of the operation."),
     target: text("The affected pod, or the cluster's name if the operation affects all pods."),

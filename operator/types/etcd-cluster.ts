@@ -8,7 +8,7 @@ import { nameRule } from "./name-rule.ts";
 import type { CustomResource } from "./object-meta.ts";
 import { DOWNGRADE_COMES_FIRST } from "./server-schema.ts";
 import type { Rule } from "./schema.ts";
-import { VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
+import { DATA_FITS, VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
 
 /**
  * Longest name of a cluster. The StatefulSet controller labels pods with the cluster's name, a dash and a hash of ten
@@ -67,6 +67,7 @@ export const ETCD_CLUSTER: KindDefinition = {
       ),
       NO_RESERVED_NAME,
       VOLUMES_DO_NOT_SHRINK,
+      DATA_FITS,
       DOWNGRADE_COMES_FIRST,
     ],
   },

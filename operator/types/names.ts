@@ -11,6 +11,8 @@ export const LABELS = {
   cluster: "kvorum.io/cluster",
   /** On a claim: UID of the EtcdCluster that it was made for; an earlier one of the same name had another. */
   clusterUid: "kvorum.io/cluster-uid",
+  /** On a claim: the `spec.storage.generation` that it was made for. Absent for generation 0. */
+  storageGeneration: "kvorum.io/storage-generation",
   /** On a member's pod after a restore in place or a recovery: which one it was made for. */
   life: "kvorum.io/life",
   /** On a member's pod: "true" while the client Service selects it, "false" when the member is about to be removed. */
@@ -70,6 +72,10 @@ export const ANNOTATIONS = {
   completedRestores: "kvorum.io/completed-restores",
   /** On a claim: the cluster's `status.autoGrowSize`. */
   autoGrowSize: "kvorum.io/auto-grow-size",
+  /** On a claim and its template: identifies the `spec.storage` that they were made for. */
+  claimFingerprint: "kvorum.io/storage-fingerprint",
+  /** Set to "true" by a user on a claim: the operator replaces its volume. */
+  renew: "kvorum.io/renew",
   /** On a claim: the cluster's TLS mode. */
   tlsMode: "kvorum.io/tls-mode",
   /** On a claim: the etcd version that the members are compatible with. */

@@ -21,6 +21,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   QuorumLost: "quorum-lost.md",
   RecoveryBlocked: "recovery-blocked.md",
   RemovedMember: "removed-member.md",
+  RenewalBlocked: "renewal-blocked.md",
   RestoreFailed: "restore-failed.md",
   RolloutBlocked: "rollout-blocked.md",
   RolloutStalled: "rollout-stalled.md",

@@ -1,14 +1,27 @@
 import { QUANTITY } from "./quantity.ts";
 import type { Rule, Schema } from "./schema.ts";
 
+const renews = (storage: string): string => `(has(${storage}.renewal) && ${storage}.renewal == 'Automatic')`;
+
 /**
  * For the whole object: a size that was asked for and that no volume has got may be taken back. Only a change of the spec is
  * judged, so that a status can always be written.
  */
 export const VOLUMES_DO_NOT_SHRINK: Rule = {
-  rule: "self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))",
+  rule: `${renews("self.spec.storage")} || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))`,
   message:
-    "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or restore a backup into a smaller cluster",
+    "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or set storage.renewal to Automatic to replace the volumes",
+  fieldPath: ".spec.storage.size",
+};
+
+/**
+ * For the whole object: smaller volumes must hold the data below 80% of a quota of half their size. The sizes in the status
+ * can be a minute old, so the operator checks again.
+ */
+export const DATA_FITS: Rule = {
+  rule: `!${renews("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < quantity(string(self.spec.storage.size)).asApproximateFloat())`,
+  message:
+    "the data does not fit into storage.size: use at least 2.5 times the dbSizeInUseBytes in status.members, or delete keys and compact first",
   fieldPath: ".spec.storage.size",
 };
 
@@ -21,7 +34,7 @@ export const STORAGE = {
     size: {
       ...QUANTITY,
       description:
-        "The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size is rejected.",
+        "The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size needs renewal: Automatic.",
       default: "10Gi",
       "x-kubernetes-validations": [
         {
@@ -32,8 +45,22 @@ export const STORAGE = {
     },
     storageClassName: {
       type: "string",
-      description: "The StorageClass of the volumes. Defaults to the default StorageClass.",
+      description:
+        "The StorageClass of the volumes. Defaults to the default StorageClass. A change needs renewal: Automatic.",
       maxLength: 253,
+    },
+    renewal: {
+      type: "string",
+      description:
+        "With Automatic, the operator replaces each volume that has another StorageClass, is too large, cannot be expanded, or is of another generation. It replaces one member at a time, deletes the old PVC, and needs three members. Defaults to Disabled.",
+      enum: ["Automatic", "Disabled"],
+    },
+    generation: {
+      type: "integer",
+      format: "int32",
+      description:
+        "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic.",
+      minimum: 0,
     },
     autoGrow: {
       type: "object",
@@ -45,10 +72,16 @@ export const STORAGE = {
   },
   "x-kubernetes-validations": [
     {
-      rule: "(has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')",
+      // The old value counts too, so that a change that set both fields can be reverted at once.
+      rule: `${renews("self")} || ${renews("oldSelf")} || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')`,
       message:
-        "storage.storageClassName is immutable: revert the change, or restore a backup into a new cluster with the other class",
+        "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes",
       fieldPath: ".storageClassName",
+    },
+    {
+      rule: `${renews("self")} || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)`,
+      message: "a higher storage.generation replaces all volumes: set storage.renewal to Automatic to allow that",
+      fieldPath: ".generation",
     },
   ],
 } as const satisfies Schema;

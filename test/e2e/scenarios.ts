@@ -1,6 +1,7 @@
 import type { Scenario } from "./harness/scenario.ts";
 import { apiServerDown } from "./scenarios/api-server-down.ts";
 import { applications } from "./scenarios/applications.ts";
+import { autoscale } from "./scenarios/autoscale.ts";
 import { backUpAndRestore } from "./scenarios/back-up-and-restore.ts";
 import { backUpToAzure } from "./scenarios/back-up-to-azure.ts";
 import { badImage } from "./scenarios/bad-image.ts";
@@ -36,6 +37,7 @@ import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
+import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
 import { restoreInPlace } from "./scenarios/restore-in-place.ts";
 import { rollOut } from "./scenarios/roll-out.ts";
 import { scaleUnderLoad } from "./scenarios/scale-under-load.ts";
@@ -48,6 +50,7 @@ import { noPodAllowed } from "./scenarios/no-pod-allowed.ts";
 import { nothingRuns } from "./scenarios/nothing-runs.ts";
 import { turnAuthenticationOn } from "./scenarios/turn-authentication-on.ts";
 import { turnTlsOn } from "./scenarios/turn-tls-on.ts";
+import { changeWithPlugin, inspectWithPlugin } from "./scenarios/use-plugin.ts";
 import { users } from "./scenarios/users.ts";
 
 /** What `npm run test:e2e` runs: the main job. */
@@ -85,6 +88,11 @@ export const ALL: readonly Scenario[] = [
   steadyOverwrites,
   recoverFromNoSpace,
   growVolumes,
+  renewVolumes,
+  revertRenewal,
+  autoscale,
+  inspectWithPlugin,
+  changeWithPlugin,
   evictOneOfTwo,
   nothingRuns,
   noPodAllowed,

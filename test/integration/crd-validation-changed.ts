@@ -68,6 +68,22 @@ export const CHANGED: readonly ChangedRow[] = [
     { volumeSize: "20Gi" },
   ),
   row(
+    "smaller volumes that the data does not fit into",
+    cluster({ storage: { size: "20Gi" } }, "c3r"),
+    { spec: { storage: { size: "1Gi", renewal: "Automatic" } } },
+    "the data does not fit into storage.size",
+    {
+      volumeSize: "20Gi",
+      members: [{ name: "c3r-0", phase: "Running", healthy: true, dbSizeInUseBytes: 430_000_000 }],
+    },
+  ),
+  row(
+    "a higher generation of storage without renewal",
+    cluster({}, "c3g"),
+    { spec: { storage: { generation: 1 } } },
+    "set storage.renewal to Automatic",
+  ),
+  row(
     "etcd 3.6 on data of 3.7",
     cluster({}, "raised"),
     { spec: { server: { compatibility: "v3.6" } } },

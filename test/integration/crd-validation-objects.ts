@@ -144,7 +144,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["StatefulSet with another number of pods", statefulSet(plain, PLATFORM, { replicas: 3 })],
     [
       "StatefulSet whose volumes have grown",
-      statefulSet(etcdCluster({ storage: { size: "40Gi" } }), PLATFORM, { replicas: 3, claimSize: "10Gi" }),
+      statefulSet(etcdCluster({ storage: { size: "40Gi" } }), PLATFORM, { replicas: 3, claim: { size: "10Gi" } }),
     ],
     ["StatefulSet with all that a spec can say", statefulSet(rich, PLATFORM, { replicas: 3 })],
     [

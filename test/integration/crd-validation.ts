@@ -37,6 +37,7 @@ await verdicts.conclude(async () => {
     for (const row of CHANGED) changeRefused(server, row);
     checkExtraArgs(server, verdicts);
     takenBack(server);
+    renewed(server);
     keptName(server);
     defaulted(server);
     explained(server);
@@ -113,6 +114,19 @@ function takenBack(server: BareApiServer): void {
   verdicts.check(wish.isDone, "a cluster that is there may be told to adopt what it found");
   const late = patchStatus(server, "resized", { volumeSize: "20Gi" });
   verdicts.check(late.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone, "volumes may be larger");
+}
+
+/** A change that sets `renewal` together with other storage is accepted, and so is its revert. */
+function renewed(server) {
+  const change = (storage) =>
+    server.kubectl(["patch", "etcd", "renewed", "--type=merge", "-p", JSON.stringify({ spec: { storage } })]);
+  create(server, cluster({ storage: { size: "10Gi" } }, "renewed"));
+  const members = [{ name: "renewed-0", phase: "Running", healthy: true, dbSizeInUseBytes: 429_000_000 }];
+  patchStatus(server, "renewed", { volumeSize: "10Gi", members });
+  const forth = change({ renewal: "Automatic", size: "1Gi", storageClassName: "fast", generation: 1 });
+  verdicts.check(forth.isDone, `renewal allows a smaller size, another class and a higher generation: ${forth.text}`);
+  const back = change({ renewal: null, size: "10Gi", storageClassName: null, generation: null });
+  verdicts.check(back.isDone, `all of that can be reverted at once: ${back.text}`);
 }
 
 /** A stored cluster may have a name that is refused for new ones. */

@@ -6,6 +6,7 @@ test("an installed package runs the demo on this machine, and removes it", { tim
   try {
     const { stdout } = await typed("npx kvorum demo --on machine", folder);
     expect(stdout).toContain("5 of 5 keys are equal");
+    expect(stdout).toMatch(/\$ kubectl kvorum status example.*\nCluster: +kvorum-demo\/example\nStatus: +Ready/);
     const look = /^Look around:\n(.*)/m.exec(stdout)![1]!;
     expect((await typed(look, "/")).stdout).toContain("etcdcluster.kvorum.io/copy");
   } finally {

@@ -11,7 +11,7 @@ const GIT_URL = `git+file://${repositoryRoot}`;
 
 test("a local installation from a git URL works", { timeout: LIMIT_MS }, async () => {
   const { folder } = await projectWith(GIT_URL);
-  expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kvorum", "kvorum-operator"]);
+  expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);
 });
 
@@ -21,7 +21,7 @@ test.each([
 ])("a global installation from %s works", { timeout: LIMIT_MS }, async (_name, source) => {
   const prefix = tempFolder();
   await typed(`npm install --global --no-audit --no-fund --prefix '${prefix}' '${await source()}'`, prefix);
-  expect(readdirSync(join(prefix, "bin"))).toEqual(["kvorum", "kvorum-operator"]);
+  expect(readdirSync(join(prefix, "bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   const { lines } = await expectDevToWork(["kvorum"], userEnvironment(join(prefix, "bin")));
   expect(lines).toContain("\n  kvorum put greeting hello");
 });

@@ -11,7 +11,7 @@ test("the tarball installs outside the checkout, and its commands run on the pin
   const installed = join(folder, "node_modules/kvorum");
   expect(warnings).not.toContain("EBADENGINE");
 
-  expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kvorum", "kvorum-operator"]);
+  expect(readdirSync(join(folder, "node_modules/.bin"))).toEqual(["kubectl-kvorum", "kvorum", "kvorum-operator"]);
   expect(await output("npm run --silent which")).toBe(await output("command -v node"));
 
   const held = ["charts/kvorum/Chart.yaml", "charts/kvorum/examples/cluster.yaml", "crds/kvorum.io_etcdclusters.yaml"];
@@ -21,6 +21,7 @@ test("the tarball installs outside the checkout, and its commands run on the pin
   expect(version).toContain(`Node.js v${NODE_VERSION}`);
   expect(await output("node_modules/kvorum/dist/bin/etcd --version")).toBe(version);
   expect(await output("npx kvorum etcdutl version")).toContain("etcdutl version: 3.7");
+  expect(await output("npx kubectl-kvorum --help")).toContain("Usage: kubectl kvorum");
   expect(await output("npx kvorum-operator --help")).toContain("Usage: kvorum-operator");
   expect(await output("npx kvorum demo --help")).toContain("Usage: kvorum demo");
   await expectDevToWork([join(folder, "node_modules/.bin/kvorum")]);

@@ -1,5 +1,11 @@
 # The demo's image, from built files: tools/demo/image-context.ts gathers them. Its last stage equals that of ../../Dockerfile.
 ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
+# The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
+ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
+
+FROM ${ETCD_IMAGE} AS etcd
+FROM scratch AS etcdctl
+COPY --from=etcd /usr/local/bin/etcdctl /etcdctl
 
 FROM ${BASE} AS runtime
 COPY . /kvorum
@@ -7,6 +13,7 @@ RUN node /kvorum/dist/lib/tools/runtime-root.js /runtime
 
 FROM scratch
 COPY --from=runtime /runtime /
+COPY --from=etcdctl --chmod=755 /etcdctl /usr/local/libexec/etcdctl
 WORKDIR /kvorum
 COPY package.json package.json
 COPY node_modules node_modules

@@ -1,3 +1,4 @@
+import { delimiter, dirname } from "node:path";
 import { shellWord } from "../../server/cli/shell-word.ts";
 import { ClientFiles } from "./client-files.ts";
 import { DemoError } from "./demo-error.ts";
@@ -29,6 +30,7 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   await demo.deletePod();
   await demo.backUp();
   await demo.restore();
+  await demo.status();
   const own = options.context === undefined ? [] : [`--context=${options.context}`, `--namespace=${options.namespace}`];
   const kubeconfig = options.context === undefined ? [`--kubeconfig=${process.env["KUBECONFIG"] ?? ""}`] : [];
   const look = [target.kubectl.path, ...kubeconfig, ...(target.kubectl.args ?? []), `--namespace=${options.namespace}`];
@@ -159,6 +161,15 @@ class Demo {
     if (keys[0] !== keys[1] || !keys[0]?.includes(`value ${String(KEYS)}`))
       throw new DemoError("the restored cluster's data differs from the original's");
     console.log(`${String(KEYS)} of ${String(KEYS)} keys are equal`);
+  }
+
+  async status(): Promise<void> {
+    say("Look at the cluster with the kubectl plugin");
+    const { kubectl } = this.#target;
+    // kubectl finds a plugin on the PATH, and takes no flag before the plugin's name.
+    const PATH = [dirname(KVORUM.path), dirname(kubectl.path), process.env["PATH"] ?? ""].join(delimiter);
+    const args = ["kvorum", "status", "example", `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
+    await type({ ...kubectl, args: [] }, args, { env: { PATH } });
   }
 
   /** All members vote, and no more pods than that are there. */

@@ -1,5 +1,16 @@
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import type { Architecture } from "../architecture.ts";
+import { etcdctlBinary } from "../etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { baseImage } from "./base-image.ts";
 import { buildah, forgetManyLayers } from "./buildah.ts";
@@ -44,13 +55,22 @@ async function build({ folder = repositoryRoot, log = console.log }: ImageOption
 }
 
 /** Builds a checkout's Dockerfile on base images that are there, with the user's npm settings, which are written to `work`. */
-export async function buildDockerfile(folder: string, work: string, flags: readonly string[]): Promise<void> {
+export async function buildDockerfile(
+  folder: string,
+  work: string,
+  flags: readonly string[],
+  architecture?: Architecture,
+): Promise<void> {
+  const etcdctl = join(work, "etcdctl");
+  mkdirSync(etcdctl, { recursive: true });
+  copyFileSync(etcdctlBinary(architecture), join(etcdctl, "etcdctl"));
   const npm = await npmSettings();
   const cache = npm.cache ?? "";
   await buildah(
     "bud",
     "--layers",
     "--pull-never",
+    `--build-context=etcdctl=${etcdctl}`,
     ...npmSecrets(work, npm),
     // What `npm install` fetched for this checkout is not fetched again; an overlay keeps the user's cache as it is.
     ...(existsSync(cache) ? [`--volume=${cache}:/var/cache/npm:O`] : []),

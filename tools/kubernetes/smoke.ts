@@ -15,6 +15,7 @@ const SCRIPT = `
 for (const program of ["sh", "bash", "npm", "npx"])
   if (require("node:child_process").spawnSync(program, ["--version"]).error?.code !== "ENOENT") process.exit(1);
 require("node:child_process").execFileSync("etcd", ["--version"], { stdio: "inherit" });
+require("node:child_process").execFileSync("etcdctl", ["version"], { stdio: "inherit" });
 require("node:fs").writeFileSync("/data/file", "kept");
 `;
 

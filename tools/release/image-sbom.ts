@@ -1,12 +1,14 @@
+import { ETCD } from "../etcd-binaries.ts";
 import { sbom, type Spdx } from "../sbom.ts";
 import type { Runtime } from "./release-image.ts";
 
-/** The SBOM of one image in SPDX: the packages of the lock file, and the Node.js and glibc that the image says it has. */
+/** The SBOM of one image in SPDX: the packages of the lock file, etcdctl, and the Node.js and glibc that the image says it has. */
 export function imageSbom({ architecture, node, glibc }: Runtime): string {
   const npm = sbom();
   const added = [
     { name: "node", versionInfo: node, licenseDeclared: "MIT", product: "nodejs:node.js" },
     { name: "glibc", versionInfo: glibc, licenseDeclared: "LGPL-2.1-or-later", product: "gnu:glibc" },
+    { name: "etcdctl", versionInfo: ETCD.slice(1), licenseDeclared: "Apache-2.0", product: "etcd:etcd" },
   ].map(({ name, versionInfo, licenseDeclared, product }) => ({
     name,
     SPDXID: `SPDXRef-Runtime-${name}`,

@@ -57,17 +57,22 @@ export async function releaseImage(
     for (const architecture of release.architectures) {
       console.log(`the image for ${architecture} …`);
       const name = `localhost/kvorum-release:${architecture}`;
-      await buildDockerfile(repositoryRoot, work, [
-        `--platform=linux/${architecture}`,
-        // buildah 1.28 does not set these by itself.
-        `--build-arg=BUILDPLATFORM=linux/${must(ownArchitecture)}`,
-        `--build-arg=TARGETPLATFORM=linux/${architecture}`,
-        `--build-arg=BASE=${ownBase}`,
-        `--build-arg=RUNTIME_BASE=${architecture === ownArchitecture ? ownBase : await baseFor(architecture, base)}`,
-        ...labels(release),
-        ...(base === LOCAL_BASE ? [] : [`--label=org.opencontainers.image.base.name=${base}`]),
-        `--tag=${name}`,
-      ]);
+      await buildDockerfile(
+        repositoryRoot,
+        work,
+        [
+          `--platform=linux/${architecture}`,
+          // buildah 1.28 does not set these by itself.
+          `--build-arg=BUILDPLATFORM=linux/${must(ownArchitecture)}`,
+          `--build-arg=TARGETPLATFORM=linux/${architecture}`,
+          `--build-arg=BASE=${ownBase}`,
+          `--build-arg=RUNTIME_BASE=${architecture === ownArchitecture ? ownBase : await baseFor(architecture, base)}`,
+          ...labels(release),
+          ...(base === LOCAL_BASE ? [] : [`--label=org.opencontainers.image.base.name=${base}`]),
+          `--tag=${name}`,
+        ],
+        architecture,
+      );
       runtimes.push(await tryImage(name, architecture));
       await buildah("manifest", "add", index, `containers-storage:${name}`);
     }
@@ -113,6 +118,7 @@ async function tryImage(name: string, architecture: Architecture): Promise<Runti
     if (stated !== architecture || arch !== NODE_ARCH[architecture])
       throw new Error(`the image for ${architecture} says that it is for ${stated}, and its Node.js is for ${arch}`);
     await run("etcd", "--version");
+    await run("etcdctl", "version");
     await run("kvorum-operator", "--help");
     return { architecture, node, glibc };
   } finally {

@@ -7,6 +7,7 @@ import { isFromTemplate } from "../../resources/template-hash.ts";
 import { lifeOf } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import {
+  FINALIZERS,
   LABELS,
   MEMBER_COMPONENT,
   ordinalOfClaim,
@@ -18,7 +19,7 @@ import { quantityValue } from "../../types/quantity.ts";
 import { wantedVolumeSize } from "../../resources/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { kubeletTrouble } from "../kubelet-trouble.ts";
-import { ownObject } from "../own-object.ts";
+import { isOwnerless, ownObject } from "../own-object.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
 export type StoredClaim = NonNullable<(typeof claimKind)["objects"]>;
@@ -73,7 +74,12 @@ export function observedStatefulSet(
     templateObserved: seen >= generation,
     ...(firstUncertified !== undefined && { firstUncertified }),
     ...(template && !isOfLife(template, lifeOf(cluster)) && { isFormer: true }),
+    ...(isOrphaning(set) && { isOrphaning: true }),
   };
+}
+
+function isOrphaning(set: StoredStatefulSet | undefined): boolean {
+  return set?.metadata.deletionTimestamp !== undefined && set.metadata.finalizers?.includes(FINALIZERS.orphan) === true;
 }
 
 /** A pod as the plan sees it. */
@@ -99,6 +105,7 @@ export function observedPod(
     ...(trouble !== undefined && { trouble }),
     ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
     ...(!isOfLife(pod, lifeOf(cluster)) && { isFormer: true }),
+    ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set)) && { isOrphan: true }),
   };
 }
 
@@ -115,7 +122,6 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
   const owner = labels?.[LABELS.clusterUid];
   const isOurs = owner === cluster.metadata.uid;
   const size = claim.spec?.resources?.requests?.["storage"];
-  const capacityBytes = quantityValue(claim.status?.capacity?.["storage"] ?? "");
   return {
     ordinal,
     uid,
@@ -124,13 +130,13 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     ...(!isOurs && owner !== undefined && { formerUid: owner }),
     isFilled: annotations?.[ANNOTATIONS.restoredFor] === lifeOf(cluster),
     ...(size !== undefined && { size }),
-    ...(capacityBytes !== undefined && { capacityBytes }),
   };
 }
 
-/** The size of the smallest volume. A claim that is not bound yet counts with its request. */
+/** The size of the smallest volume. A pending claim does not count, because it may be granted more than it requests. */
 export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjects, "claims">): number {
   const sizes = claims.flatMap(({ claim: { spec, status } }) => {
+    if (status?.phase === "Pending") return [];
     const size = status?.capacity?.["storage"] ?? spec?.resources?.requests?.["storage"];
     return size === undefined ? [] : (quantityValue(size) ?? []);
   });

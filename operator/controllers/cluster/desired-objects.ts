@@ -1,6 +1,7 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { votersToKeep } from "../../plan/cluster/disruption.ts";
+import { claimSettings } from "../../resources/member-claim.ts";
 import type { OutsideAddress } from "../../resources/outside-addresses.ts";
 import { isOfLife } from "../../resources/pod-template.ts";
 import { restartBaseline } from "../../resources/restart-request.ts";
@@ -103,12 +104,12 @@ function areMetricsOpen({ informers }: ControllerWorld, cluster: EtcdCluster): b
 
 function stateOf(set: StoredStatefulSet, { by, last, settled }: TemplateChange): StatefulSetState {
   const { spec } = set;
-  const claimSize = spec?.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.["storage"];
+  const template = spec?.volumeClaimTemplates?.[0];
   return {
     replicas: spec?.replicas ?? 0,
     cause: by === "None" ? last : by,
     settled,
     restartBaseline: restartBaseline(set),
-    ...(claimSize !== undefined && { claimSize }),
+    ...(template && { claim: claimSettings(template) }),
   };
 }

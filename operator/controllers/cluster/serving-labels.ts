@@ -1,18 +1,21 @@
 import type { WantedPart } from "../../resources/wanted-objects.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import { ANNOTATIONS, LABELS } from "../../types/names.ts";
+import { ANNOTATIONS, LABELS, ordinalOfPod } from "../../types/names.ts";
 import { observedPod, type ClusterObjects } from "./cluster-objects.ts";
 
 /**
- * Computes the pod labels that take members out of the client Service before a scale-down removes them. They stay in
- * the Service while no other member is ready. A pod that lacks the label gets it only when the cluster shrinks.
+ * Computes the pod labels that take members out of the client Service before a scale-down or a renewal removes them.
+ * They stay in the Service while no other member is ready. A pod that lacks the label gets it only when the cluster shrinks.
  */
 export function servingParts(
   cluster: EtcdCluster,
   { pods, statefulSet }: ClusterObjects,
   nowMs: number,
 ): readonly WantedPart[] {
-  const stays = (ordinal: number): boolean => ordinal < cluster.spec.replicas;
+  const { type, phase, target } = cluster.status?.operation ?? {};
+  const renewed =
+    type === "Renew" && phase === "RemoveMember" ? ordinalOfPod(cluster.metadata.name, target ?? "") : undefined;
+  const stays = (ordinal: number): boolean => ordinal < cluster.spec.replicas && ordinal !== renewed;
   const shrinks =
     pods.some(({ ordinal }) => !stays(ordinal)) &&
     pods.some(({ ordinal, pod }) => stays(ordinal) && observedPod(ordinal, pod, cluster, statefulSet).ready);

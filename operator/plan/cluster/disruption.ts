@@ -10,9 +10,15 @@ import { majority } from "./quorum.ts";
  *
  * The result also holds during a membership change, because the budget is written before the change's next step. A
  * learner that is about to be promoted already counts as a voter. A voter that is about to leave does not count toward
- * the quorum, and neither does a pod that is still ready after its member was removed.
+ * the quorum, and neither does a pod that is still ready after its member was removed. A member
+ * that has left to get a new volume counts as a voter that is down.
  */
-export function readyPodsToKeep(pods: readonly Pod[], members: readonly Member[], wanted: number): number {
+export function readyPodsToKeep(
+  pods: readonly Pod[],
+  members: readonly Member[],
+  wanted: number,
+  isRenewing = false,
+): number {
   const voting = members.filter(({ isLearner }) => !isLearner);
   const isVoters = (ordinal: number | undefined): boolean => voting.some((voter) => voter.ordinal === ordinal);
   const joins = members.some(({ isLearner, ordinal, id }) => {
@@ -24,7 +30,8 @@ export function readyPodsToKeep(pods: readonly Pod[], members: readonly Member[]
   const others = pods.filter(({ ready, ordinal }) => ready && !isVoters(ordinal));
   const leaves = pods.some(({ ready, ordinal }) => ready && wanted > 0 && ordinal >= wanted && isVoters(ordinal));
   const size = voting.length + (joins ? 1 : 0);
-  return Math.max(votersToKeep(size), leaves ? votersToKeep(size - 1) + 1 : 0) + others.length;
+  const kept = Math.max(votersToKeep(size), leaves ? votersToKeep(size - 1) + 1 : 0) + others.length;
+  return isRenewing ? Math.max(kept, votersToKeep(Math.min(wanted, size + 1))) : kept;
 }
 
 /** Of so many voters. */

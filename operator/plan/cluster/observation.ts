@@ -112,6 +112,10 @@ export interface Cluster {
   /** `spec.storage.autoGrow.limit`. */
   readonly autoGrowLimit?: string;
   readonly hasAutoCompaction?: boolean;
+  /** Whether `spec.storage.renewal` is Automatic. */
+  readonly renewsVolumes?: boolean;
+  /** Set while a volume has to be replaced: the quota that the requested size allows. */
+  readonly newQuotaBytes?: number;
   /** Whether the first member starts on a volume that was restored from a backup. */
   readonly restore: boolean;
   /** The UID of the deleted EtcdCluster whose volumes this one adopts. */
@@ -232,6 +236,10 @@ export interface StatefulSet {
   readonly templateObserved: boolean;
   /** Whether the template is for data other than the cluster's, because a restore in place began or was abandoned. */
   readonly isFormer?: boolean;
+  /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
+  readonly hasOutdatedClaimTemplate?: boolean;
+  /** Whether it is being deleted without its pods. */
+  readonly isOrphaning?: boolean;
   /** The first ordinal beyond `replicas` whose pod could not start because it has no certificate. */
   readonly firstUncertified?: number;
   /** The API server's explanation of why the StatefulSet controller cannot create a missing pod. */
@@ -261,6 +269,8 @@ export interface Pod {
   readonly trouble?: string;
   /** Whether the pod was created for data that a restore in place has since replaced. */
   readonly isFormer?: boolean;
+  /** Whether no StatefulSet owns the pod, or its owner is about to release it. */
+  readonly isOrphan?: boolean;
   readonly process: Process;
 }
 
@@ -329,8 +339,10 @@ export interface Claim {
   readonly isFilled?: boolean;
   /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
-  /** The size of the volume, once the claim is bound. */
-  readonly capacityBytes?: number;
+  /** Why the volume has to be replaced, in words. */
+  readonly renewalCause?: string;
+  /** Whether the claim was made for an earlier `spec.storage`, so that no new member should start on it. */
+  readonly isSuperseded?: boolean;
 }
 
 /** An entry of the member list. A successor is a learner with the same ordinal as the voter that it will replace. */

@@ -8,7 +8,8 @@ import type { Step } from "./step.ts";
  * what was begun, for which member, and when. `startedMs` is the time of an attempt's first step.
  */
 export interface Operation {
-  readonly type: "Bootstrap" | "ScaleUp" | "ScaleDown" | "Replace" | "Rollout" | "Hibernate" | "Resume" | "Delete";
+  readonly type:
+    "Bootstrap" | "ScaleUp" | "ScaleDown" | "Replace" | "Renew" | "Rollout" | "Hibernate" | "Resume" | "Delete";
   /** The kind of the last step that was taken for it. */
   readonly phase: Step["kind"];
   /** Name of the pod; the cluster's where it is about all of them. */

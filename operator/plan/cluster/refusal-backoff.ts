@@ -6,6 +6,8 @@ import type { Step } from "./step.ts";
 
 /** Refusals whose words are told at once; of the others only how many there are. */
 const TOLD_MAX = 3;
+/** From the error of Kubernetes' admission plugin PersistentVolumeClaimResize. */
+const NO_EXPANSION = "must support resize";
 
 /**
  * The key under which a step backs off after the API server refuses it. The rules in this file use it to hold that step
@@ -38,9 +40,18 @@ export function orWait(observation: Observation, decision: Decision): Decision {
  * Refusals that keep the cluster from being what its spec says. An application may have had a ConfigMap of our name long before
  * there was ours: that is an event, and nothing is wrong with the cluster.
  */
-export function seriousRefusals({ refusals }: Observation): readonly Refusal[] {
+export function seriousRefusals({ refusals, cluster }: Observation): readonly Refusal[] {
   const foreignConfig = refusalKey({ kind: "ApplyObject", object: "ConfigMap", name: "" });
-  return refusals.filter(({ key, reason }) => reason !== "ForeignObject" || !key.startsWith(foreignConfig));
+  return refusals
+    .filter(({ key, reason }) => reason !== "ForeignObject" || !key.startsWith(foreignConfig))
+    .filter(({ message }) => cluster.renewsVolumes !== true || !message.includes(NO_EXPANSION));
+}
+
+/** Whether the claim's StorageClass cannot expand it, and the spec allows replacing it instead. */
+export function isExpansionUnsupported({ refusals, cluster }: Observation, claim: string): boolean {
+  const growth = refusalKey({ kind: "ApplyObject", object: "PersistentVolumeClaim", name: claim });
+  const isRefused = refusals.some(({ key, message }) => key === growth && message.includes(NO_EXPANSION));
+  return isRefused && cluster.renewsVolumes === true;
 }
 
 /** All that is refused, in words. */

@@ -3,7 +3,7 @@ import type { Decision } from "./decision.ts";
 import { complaint, isHealthy, podAt } from "./member-pod.ts";
 import { type Quorate, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
-import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
+import { waitForUpgradeTurn } from "./lifecycle/upgrade-turn.ts";
 
 /** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;
@@ -19,15 +19,11 @@ export function steadyState(observation: Quorate): Decision {
   if (late.length > 0) return wait("WaitingForPod", late.join("; "), RETRY_MS.pod);
   const leaving = pods.filter((pod) => pod.ordinal >= neededReplicas(observation));
   if (leaving.length > 0) {
-    const message = `waiting for ${leaving.map((pod) => pod.name).join(", ")} to stop`;
-    return wait("ScalingDown", message, RETRY_MS.pod, latched.operation);
+    const stopping = `waiting for ${leaving.map((pod) => pod.name).join(", ")} to stop`;
+    return wait("ScalingDown", stopping, RETRY_MS.pod, latched.operation);
   }
-  const turn = upgradeAfter(observation);
-  if (turn !== undefined) {
-    const message = `the operator was upgraded and restarts one cluster at a time: waiting for ${turn}`;
-    return wait("UpgradeWaiting", message, RETRY_MS.pod);
-  }
-  return { step: { kind: "None" }, reason: "AsWanted", message: `${String(cluster.wanted)} members, all healthy` };
+  const message = `${String(cluster.wanted)} members, all healthy`;
+  return waitForUpgradeTurn(observation) ?? { step: { kind: "None" }, reason: "AsWanted", message };
 }
 
 /** Returns messages about the unhealthy voters, and about the healthy ones whose pods are not marked ready yet. */

@@ -14,6 +14,7 @@ export type Step =
   | AddFinalizer
   | ApplyObject
   | ScaleStatefulSet
+  | DeleteStatefulSet
   | BackUpSurvivor
   | BeginReplacement
   | AbandonReplacement
@@ -72,6 +73,11 @@ export interface ApplyObject {
 export interface ScaleStatefulSet {
   readonly kind: "ScaleStatefulSet";
   readonly replicas: number;
+}
+
+/** Delete the StatefulSet, with its UID as a precondition, and leave its pods running. */
+export interface DeleteStatefulSet {
+  readonly kind: "DeleteStatefulSet";
 }
 
 /** Create the EtcdBackup of one member for a recovery. Its name is fixed, so a repeat creates no second one. */

@@ -180,6 +180,7 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":
+    case "DeleteStatefulSet":
     case "Defragment":
     case "DisarmNoSpace":
       throw new Error(

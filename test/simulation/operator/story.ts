@@ -121,6 +121,7 @@ export function tell({ step, reason }: Decision): string {
     case "RemoveFinalizer":
     case "EnableAuth":
     case "DisableAuth":
+    case "DeleteStatefulSet":
     case "Defragment":
     case "DisarmNoSpace":
       return step.kind;

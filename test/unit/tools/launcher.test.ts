@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { ETCD } from "../../../tools/etcd-binaries.ts";
 import { directLauncher, LAUNCHER_ENVIRONMENT, NODE_FLAGS, OPERATOR_NODE_FLAGS } from "../../../tools/launcher.ts";
 import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/pinned-node.ts";
 
@@ -12,6 +13,7 @@ test.each(DOCKERFILES)("%s sets what the shell scripts set, on the pinned Node",
   const [, environment = ""] = /^ENV PATH=\S+ (.*)$/m.exec(read(file)) ?? [];
   expect(environment.split(" ")).toEqual(Object.entries(LAUNCHER_ENVIRONMENT).map((pair) => pair.join("=")));
   expect(read(file)).toContain(`ARG BASE=docker.io/library/node:${NODE_VERSION}-`);
+  expect(read(file)).toContain(`/etcd:${ETCD}\n`);
 });
 
 test("the demo's image runs as the released one does", () => {

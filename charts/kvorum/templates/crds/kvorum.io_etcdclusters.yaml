@@ -113,12 +113,23 @@ spec:
                       x-kubernetes-validations:
                         - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
                           message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the WAL alone needs 128Mi"
-                      description: The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size is rejected.
+                      description: "The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size needs renewal: Automatic."
                       default: 10Gi
                     storageClassName:
                       type: string
-                      description: The StorageClass of the volumes. Defaults to the default StorageClass.
+                      description: "The StorageClass of the volumes. Defaults to the default StorageClass. A change needs renewal: Automatic."
                       maxLength: 253
+                    renewal:
+                      type: string
+                      description: With Automatic, the operator replaces each volume that has another StorageClass, is too large, cannot be expanded, or is of another generation. It replaces one member at a time, deletes the old PVC, and needs three members. Defaults to Disabled.
+                      enum:
+                        - Automatic
+                        - Disabled
+                    generation:
+                      type: integer
+                      format: int32
+                      description: "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic."
+                      minimum: 0
                     autoGrow:
                       type: object
                       description: Expands the volumes by half when the database reaches 80% of its quota, and keeps the quota at half of the volume. Each growth restarts the members one at a time. The StorageClass must allow expansion.
@@ -133,9 +144,12 @@ spec:
                               message: must be a quantity such as 500m, 2, 512Mi or 10Gi
                           description: The largest size to which the operator expands a volume.
                   x-kubernetes-validations:
-                    - rule: "(has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
-                      message: "storage.storageClassName is immutable: revert the change, or restore a backup into a new cluster with the other class"
+                    - rule: "(has(self.renewal) && self.renewal == 'Automatic') || (has(oldSelf.renewal) && oldSelf.renewal == 'Automatic') || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
+                      message: "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes"
                       fieldPath: .storageClassName
+                    - rule: "(has(self.renewal) && self.renewal == 'Automatic') || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)"
+                      message: "a higher storage.generation replaces all volumes: set storage.renewal to Automatic to allow that"
+                      fieldPath: .generation
                 server:
                   type: object
                   description: Server settings.
@@ -1425,6 +1439,7 @@ spec:
                         - ScaleUp
                         - ScaleDown
                         - Replace
+                        - Renew
                         - Rollout
                         - Hibernate
                         - Resume
@@ -1601,8 +1616,11 @@ spec:
               message: "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter: the names of its pods and Services are derived from it, such as NAME-0 and NAME-client"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
               message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
-            - rule: self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))
-              message: "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or restore a backup into a smaller cluster"
+            - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))
+              message: "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or set storage.renewal to Automatic to replace the volumes"
+              fieldPath: .spec.storage.size
+            - rule: "!(has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < quantity(string(self.spec.storage.size)).asApproximateFloat())"
+              message: "the data does not fit into storage.size: use at least 2.5 times the dbSizeInUseBytes in status.members, or delete keys and compact first"
               fieldPath: .spec.storage.size
             - rule: "!(has(self.spec.server.compatibility) && self.spec.server.compatibility == 'v3.6') || (has(oldSelf.spec.server.compatibility) && oldSelf.spec.server.compatibility == 'v3.6') || !has(self.status) || !has(self.status.storageVersion) || self.status.storageVersion != '3.7.0'"
               message: "the storage version is 3.7: run `etcdctl downgrade enable 3.6` and wait until status.storageVersion is 3.6.0"

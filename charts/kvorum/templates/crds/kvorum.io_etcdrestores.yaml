@@ -208,12 +208,23 @@ spec:
                           x-kubernetes-validations:
                             - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('256Mi'))
                               message: "storage.size must be a quantity of at least 256Mi, such as 10Gi: the WAL alone needs 128Mi"
-                          description: The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size is rejected.
+                          description: "The volume size. You can increase it if the StorageClass allows expansion. A value below the current volume size needs renewal: Automatic."
                           default: 10Gi
                         storageClassName:
                           type: string
-                          description: The StorageClass of the volumes. Defaults to the default StorageClass.
+                          description: "The StorageClass of the volumes. Defaults to the default StorageClass. A change needs renewal: Automatic."
                           maxLength: 253
+                        renewal:
+                          type: string
+                          description: With Automatic, the operator replaces each volume that has another StorageClass, is too large, cannot be expanded, or is of another generation. It replaces one member at a time, deletes the old PVC, and needs three members. Defaults to Disabled.
+                          enum:
+                            - Automatic
+                            - Disabled
+                        generation:
+                          type: integer
+                          format: int32
+                          description: "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic."
+                          minimum: 0
                         autoGrow:
                           type: object
                           description: Expands the volumes by half when the database reaches 80% of its quota, and keeps the quota at half of the volume. Each growth restarts the members one at a time. The StorageClass must allow expansion.
@@ -228,9 +239,12 @@ spec:
                                   message: must be a quantity such as 500m, 2, 512Mi or 10Gi
                               description: The largest size to which the operator expands a volume.
                       x-kubernetes-validations:
-                        - rule: "(has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
-                          message: "storage.storageClassName is immutable: revert the change, or restore a backup into a new cluster with the other class"
+                        - rule: "(has(self.renewal) && self.renewal == 'Automatic') || (has(oldSelf.renewal) && oldSelf.renewal == 'Automatic') || (has(self.storageClassName) ? self.storageClassName : '') == (has(oldSelf.storageClassName) ? oldSelf.storageClassName : '')"
+                          message: "storage.storageClassName is immutable: revert the change, or set storage.renewal to Automatic to replace the volumes"
                           fieldPath: .storageClassName
+                        - rule: "(has(self.renewal) && self.renewal == 'Automatic') || !has(self.generation) || self.generation <= (has(oldSelf.generation) ? oldSelf.generation : 0)"
+                          message: "a higher storage.generation replaces all volumes: set storage.renewal to Automatic to allow that"
+                          fieldPath: .generation
                     server:
                       type: object
                       description: Server settings.

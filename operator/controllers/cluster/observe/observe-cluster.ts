@@ -1,4 +1,4 @@
-import type { ClusterObject, Latched, Observation, Pod, Process } from "../../../plan/cluster/observation.ts";
+import type { Cluster, ClusterObject, Latched, Observation, Pod, Process } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
@@ -26,6 +26,7 @@ import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
+import { claimRenewal, claimTemplateState, renewalSettings } from "./observe-storage.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeOutside } from "./observe-outside.ts";
@@ -82,7 +83,8 @@ export async function observeCluster(
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
   const nowMs = world.clock.unixMs();
   const pods = observedPods(cluster, objects, looks, podMemory, nowMs);
-  const minAvailable = members && readyPodsToKeep(pods, members, cluster.spec.replicas);
+  const minAvailable =
+    members && readyPodsToKeep(pods, members, cluster.spec.replicas, latched.operation?.type === "Renew");
   const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
   const outside = observeOutside(world, cluster, objects);
   const tls = observedTls(world, cluster, objects);
@@ -94,29 +96,27 @@ export async function observeCluster(
     tlsMode: tls.mode,
   });
   const partStates = parts.map((part) => observeOwnedObject(world, cluster, part, objects.secrets.layout));
-  const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
   const observation: Observation = {
     nowMs,
     cluster: {
-      name,
-      uid,
-      generation,
-      wanted: cluster.spec.replicas,
-      paused: cluster.spec.paused,
-      held: finalizers.includes(FINALIZERS.cluster),
+      ...settingsOf(cluster, objects),
       isRestricted: restricted,
       outside,
       tls,
       ...(auth && { auth }),
-      ...spaceSettings(cluster),
-      restore: seedSnapshot(cluster) !== undefined,
-      ...(cluster.spec.bootstrap?.adopt !== undefined && { adopt: cluster.spec.bootstrap.adopt }),
       ...(deletion && { deletion }),
     },
     latched,
-    statefulSet: statefulSet && { ...statefulSet, ...(trouble !== undefined && { trouble }) },
+    statefulSet: statefulSet && {
+      ...statefulSet,
+      ...claimTemplateState(cluster, objects),
+      ...(trouble !== undefined && { trouble }),
+    },
     pods,
-    claims: objects.claims.map(({ ordinal, claim }) => observedClaim(ordinal, claim, cluster)),
+    claims: objects.claims.map(({ ordinal, claim }) => ({
+      ...observedClaim(ordinal, claim, cluster),
+      ...claimRenewal(cluster, claim),
+    })),
     members,
     ...(filling && { filling }),
     ...(replacement && { replacement }),
@@ -127,6 +127,23 @@ export async function observeCluster(
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
   return { observation, objects, parts };
+}
+
+function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
+  const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
+  const { replicas, paused, bootstrap } = cluster.spec;
+  return {
+    name,
+    uid,
+    generation,
+    wanted: replicas,
+    paused,
+    held: finalizers.includes(FINALIZERS.cluster),
+    ...spaceSettings(cluster),
+    ...renewalSettings(cluster, objects),
+    restore: seedSnapshot(cluster) !== undefined,
+    ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
+  };
 }
 
 /** A pod and the result of probing its process. */

@@ -1,11 +1,11 @@
 import { keyOf } from "../../../kube/object-key.ts";
 import type { FleetCluster, Upgrade } from "../../../plan/cluster/lifecycle/upgrade.ts";
-import { templateChange, type TemplateChange } from "../../../resources/template-change.ts";
+import { templateChange, type ExistingSet, type TemplateChange } from "../../../resources/template-change.ts";
 import { isFromTemplate } from "../../../resources/template-hash.ts";
 import { findCondition, isTrue } from "../../../types/condition.ts";
 import type { ClusterReason } from "../../../types/condition-reason.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
-import { grantedBytes, type StoredStatefulSet } from "../cluster-objects.ts";
+import { grantedBytes } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
@@ -51,10 +51,10 @@ function fleetCluster(world: Caches, cluster: EtcdCluster): readonly FleetCluste
 export function observeTemplate(
   world: Caches,
   cluster: EtcdCluster,
-  set: StoredStatefulSet,
+  set: ExistingSet,
   objects: ObjectsWithSecrets,
 ): TemplateChange {
-  const diskBytes = (): number => grantedBytes(cluster, objects);
+  const diskBytes = grantedBytes(cluster, objects);
   const { layout } = objects.secrets;
   return templateChange(cluster, world.platform, set, { diskBytes, tlsMode: nextTls(world, cluster, objects), layout });
 }

@@ -35,6 +35,7 @@ export async function executeStep(
     case "AddFinalizer":
     case "ApplyObject":
     case "ScaleStatefulSet":
+    case "DeleteStatefulSet":
     case "DeletePod":
     case "TakeObjects":
     case "TakeClaim":

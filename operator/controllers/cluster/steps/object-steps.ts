@@ -1,7 +1,7 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
 import { evictPod } from "../../../kube/evict-pod.ts";
-import { claimKind, podKind } from "../../../kube/kinds.ts";
+import { claimKind, podKind, statefulSetKind } from "../../../kube/kinds.ts";
 import { clusterKind, backupKind } from "../../../kube/kvorum-kinds.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import { setFinalizer } from "../../../kube/set-finalizer.ts";
@@ -10,6 +10,7 @@ import type {
   ApplyObject,
   DeleteClaim,
   DeletePod,
+  DeleteStatefulSet,
   RemoveFinalizer,
   ScaleStatefulSet,
   TakeClaim,
@@ -33,6 +34,7 @@ export type ObjectStep =
   | AddFinalizer
   | ApplyObject
   | ScaleStatefulSet
+  | DeleteStatefulSet
   | DeletePod
   | TakeObjects
   | TakeClaim
@@ -62,6 +64,13 @@ export async function changeObjects(
       const outcome = await afterFormer(() => scaleStatefulSet(world, cluster, observed.objects, step.replicas));
       await failpoint("after-scale-stateful-set");
       return outcome;
+    }
+    case "DeleteStatefulSet": {
+      const { statefulSet } = observed.objects;
+      if (statefulSet)
+        await deleteObject(world.client, statefulSetKind, statefulSet, "same-object", { propagation: "Orphan" });
+      await failpoint("after-delete-stateful-set");
+      return DONE;
     }
     case "DeletePod": {
       const outcome = await deletePod(world, step, observed);
@@ -113,12 +122,17 @@ async function holdCluster(
 /**
  * Evicts the pod with this UID, never its replacement. An eviction respects the disruption budget, so it waits if a
  * drain has already taken another pod. A pod whose container is not running is deleted regardless: the budget protects
- * nothing there, and without a quorum it would forbid the restart that may fix the cluster.
+ * nothing there, and without a quorum it would forbid the restart that may fix the cluster. So is a pod of a cluster
+ * that is being deleted.
  */
-async function deletePod({ client }: ControllerWorld, { uid }: DeletePod, { objects }: Observed): Promise<StepOutcome> {
+async function deletePod(
+  { client }: ControllerWorld,
+  { uid }: DeletePod,
+  { objects, observation }: Observed,
+): Promise<StepOutcome> {
   const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);
   const why = found && (await evictPod(client, found.pod));
-  if (found && why !== undefined && kubeletTrouble(found.pod) !== undefined) {
+  if (found && why !== undefined && (kubeletTrouble(found.pod) !== undefined || observation.cluster.deletion)) {
     await deleteObject(client, podKind, found.pod, "same-object");
     return DONE;
   }

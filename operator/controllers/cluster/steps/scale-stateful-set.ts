@@ -1,13 +1,16 @@
 import { BRIEFLY } from "../../../kube/api-call.ts";
 import { statefulSetKind } from "../../../kube/kinds.ts";
 import { wantedRelease } from "../../../resources/etcd-release.ts";
+import type { SettledParts } from "../../../resources/pod-template.ts";
+import { quotaBytes } from "../../../resources/server-arguments.ts";
 import { statefulSet } from "../../../resources/stateful-set.ts";
-import { grownQuotaBytes } from "../../../resources/volume-size.ts";
+import { grownQuotaBytes, renewsVolumes } from "../../../resources/volume-size.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { grantedBytes } from "../cluster-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
+import { observeTemplate } from "../observe/observe-upgrade.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
@@ -24,18 +27,8 @@ export async function scaleStatefulSet(
 ): Promise<void> {
   const { statefulSet: live } = objects;
   if (!live) {
-    const { account } = objectNames(world, cluster, live);
-    const keptBytes = grownQuotaBytes(cluster, grantedBytes(cluster, objects));
-    const object = statefulSet(cluster, world.platform, {
-      replicas,
-      settled: {
-        account,
-        ...(keptBytes !== undefined && { quota: { keptBytes } }),
-        tlsMode: nextTls(world, cluster, objects),
-        layout: objects.secrets.layout,
-        release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
-      },
-    });
+    const settled = settledByPods(world, cluster, objects) ?? settledAfresh(world, cluster, objects);
+    const object = statefulSet(cluster, world.platform, { replicas, settled });
     return applyOwnedObject(world, cluster, { kind: "StatefulSet", name: object.metadata.name, object });
   }
   if (live.spec?.replicas === replicas) return;
@@ -44,4 +37,29 @@ export async function scaleStatefulSet(
   const patch = { metadata: { resourceVersion }, spec: { replicas } };
   const scaled = await world.client.mergePatch(statefulSetKind, { namespace, name }, patch, BRIEFLY);
   world.informers.statefulSets.remember(scaled);
+}
+
+/** The settings that restart none of the existing pods, if there are any. Of several, the one with the largest quota. */
+function settledByPods(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  objects: ObjectsWithSecrets,
+): SettledParts | undefined {
+  return objects.pods
+    .map(({ pod }) => observeTemplate(world, cluster, { metadata: {}, spec: { template: pod } }, objects))
+    .flatMap(({ by, settled }) => (by === "None" ? [settled] : []))
+    .toSorted((a, b) => quotaBytes(cluster.spec, b.quota) - quotaBytes(cluster.spec, a.quota))[0];
+}
+
+function settledAfresh(world: ControllerWorld, cluster: EtcdCluster, objects: ObjectsWithSecrets): SettledParts {
+  const diskBytes = grantedBytes(cluster, objects);
+  const keptBytes = grownQuotaBytes(cluster, diskBytes);
+  return {
+    account: objectNames(world, cluster, undefined).account,
+    ...(renewsVolumes(cluster) && { quota: { diskBytes } }),
+    ...(keptBytes !== undefined && { quota: { keptBytes } }),
+    tlsMode: nextTls(world, cluster, objects),
+    layout: objects.secrets.layout,
+    release: wantedRelease(cluster, undefined, adoptedRecord(cluster, objects).release),
+  };
 }

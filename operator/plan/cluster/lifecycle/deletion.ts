@@ -2,6 +2,8 @@ import { act, operation } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { finalBackup } from "./final-backup.ts";
 import type { Deletion, Observation } from "../observation.ts";
+import { unlessBackingOff } from "../refusal-backoff.ts";
+import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
 
 /**
  * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy says so. A dead cluster never blocks
@@ -12,6 +14,8 @@ export function deletion(observation: Observation): Decision | undefined {
   if (!asked) return undefined;
   if (asked.isOrphaning === true)
     return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
+  const orphan = unlessBackingOff(observation, stopOrphan(observation));
+  if (orphan) return orphan;
   switch (asked.policy) {
     case "Retain":
       return letGo(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");
@@ -20,6 +24,13 @@ export function deletion(observation: Observation): Decision | undefined {
     case "SnapshotThenDelete":
       return backUp(observation, asked);
   }
+}
+
+/** The garbage collector would miss a pod whose StatefulSet was just being replaced. */
+function stopOrphan(observation: Observation): Decision | undefined {
+  const pod = observation.pods.find(isRunningOrphan);
+  const deleting = operation(observation, "Delete", observation.cluster.name);
+  return pod && act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "Deleting", "stopping the pods", deleting);
 }
 
 function backUp(observation: Observation, asked: Deletion): Decision {

@@ -1,3 +1,5 @@
+import type { Decision } from "../decision.ts";
+import { RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import type { FleetCluster } from "./upgrade.ts";
 
@@ -6,6 +8,14 @@ export function upgradeAfter({ upgrade, pods }: Observation): string | undefined
   if (!upgrade || pods.length === 0) return undefined;
   const turn = upgradeTurn(upgrade.fleet);
   return turn === upgrade.key ? undefined : turn;
+}
+
+/** The decision to wait while an operator upgrade is rolling another cluster first. */
+export function waitForUpgradeTurn(observation: Observation): Decision | undefined {
+  const turn = upgradeAfter(observation);
+  if (turn === undefined) return undefined;
+  const message = `the operator was upgraded and restarts one cluster at a time: waiting for ${turn}`;
+  return wait("UpgradeWaiting", message, RETRY_MS.pod);
 }
 
 /**

@@ -3,8 +3,13 @@ import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { leave } from "./leave.ts";
 import { complaint, hasFreshVolume, podAt } from "../member-pod.ts";
-import { nextAttempt } from "./next-attempt.ts";
+import { joinType, nextAttempt } from "./joining.ts";
 import { type Quorate, keepsQuorumWithOneMore } from "../quorum.ts";
+
+/** How long a renewal waits for a pod on its new volume before it reports that it is blocked. */
+const NEW_VOLUME_LIMIT_MS = 300_000;
+
+const REASONS = { ScaleUp: "ScalingUp", Renew: "RenewingVolume" } as const;
 
 /** Plans a scale-up: adds a learner for the lowest desired ordinal that has no member and whose pod waits to join. */
 export function join(observation: Quorate): Decision | undefined {
@@ -14,15 +19,14 @@ export function join(observation: Quorate): Decision | undefined {
   const ordinal = missing.find((candidate) => isWaiting(observation, candidate));
   if (ordinal === undefined) return waitForPod(observation, lowest);
   const name = podName(observation.cluster.name, ordinal);
+  const type = joinType(observation, name);
   if (!keepsQuorumWithOneMore(observation)) {
     const message = `${name} cannot join yet: with one more voter, the healthy voters would not be a majority`;
     // A dead voter that is to leave anyway may be the one that is in the way.
-    return (
-      leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operation(observation, "ScaleUp", name))
-    );
+    return leave(observation) ?? wait("MembershipBlocked", message, RETRY_MS.pod, operation(observation, type, name));
   }
   const message = `adding ${name} as a learner`;
-  return act({ kind: "AddLearner", ordinal }, "ScalingUp", message, nextAttempt(observation, "ScaleUp", name));
+  return act({ kind: "AddLearner", ordinal }, REASONS[type], message, nextAttempt(observation, type, name));
 }
 
 function missingOrdinals({ cluster, members }: Quorate): readonly number[] {
@@ -38,8 +42,13 @@ function isWaiting(observation: Quorate, ordinal: number): boolean {
 function waitForPod(observation: Quorate, ordinal: number): Decision {
   const process = podAt(observation, ordinal)?.process;
   const isForeign = process?.kind === "Waiting" && process.volume === "Foreign";
-  const growing = operation(observation, "ScaleUp", podName(observation.cluster.name, ordinal));
-  return isForeign
-    ? wait("ForeignVolume", complaint(observation, ordinal), RETRY_MS.person, growing)
-    : wait("ScalingUp", complaint(observation, ordinal), RETRY_MS.pod, growing);
+  const name = podName(observation.cluster.name, ordinal);
+  const type = joinType(observation, name);
+  const [joining, trouble] = [operation(observation, type, name), complaint(observation, ordinal)];
+  if (isForeign) return wait("ForeignVolume", trouble, RETRY_MS.person, joining);
+  if (type === "Renew" && observation.nowMs - joining.startedMs >= NEW_VOLUME_LIMIT_MS) {
+    const message = `the cluster is one member short, because ${trouble}: fix the cause, or revert the spec`;
+    return wait("RenewalBlocked", message, RETRY_MS.pod, joining);
+  }
+  return wait(REASONS[type], trouble, RETRY_MS.pod, joining);
 }

@@ -5,6 +5,7 @@ import { claimAt, complaint, dataOf, hasFreshVolume, isHealthy, podAt } from "..
 import type { Member, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { type Quorate, voters } from "../quorum.ts";
+import { joinType } from "./joining.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
 
 /** How long a learner may go without progress before it is removed, to begin afresh or to make room. */
@@ -45,7 +46,7 @@ function operationOf({ observation, joining, name, replaced }: Arrival): Operati
   if (latched.operation?.memberId === joining.id) return latched.operation;
   // A restore in place that came to nothing took with it what was known of the learner.
   const isForgotten = latched.operation?.type === "Resume" || latched.operation?.type === "Bootstrap";
-  const wanted = isForgotten ? "Resume" : replaced ? "Replace" : "ScaleUp";
+  const wanted = isForgotten ? "Resume" : replaced ? "Replace" : joinType(observation, name);
   const { type, phase, target, attempt } = operation(observation, wanted, name);
   return { type, phase, target, attempt, memberId: joining.id, startedMs: nowMs };
 }

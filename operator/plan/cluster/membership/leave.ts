@@ -28,8 +28,7 @@ export function leave(observation: Quorate): Decision | undefined {
   }
   const handOver = moveLeader(observation, leaver.id, "ScalingDown", leaving);
   if (handOver) return handOver;
-  const { withdrawnMs = -Infinity } = podAt(observation, leaver.ordinal) ?? {};
-  if (Math.abs(observation.nowMs - withdrawnMs) < DRAIN_MS)
+  if (isDraining(observation, leaver.ordinal))
     return wait(
       "ScalingDown",
       `${name} has left the Service; waiting for its clients to move`,
@@ -38,4 +37,10 @@ export function leave(observation: Quorate): Decision | undefined {
     );
   const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
   return act(step, "ScalingDown", `removing ${name} from the cluster`, { ...leaving, memberId: leaver.id });
+}
+
+/** Whether the pod has only just left the client Service. */
+export function isDraining(observation: Quorate, ordinal: number): boolean {
+  const { withdrawnMs = -Infinity } = podAt(observation, ordinal) ?? {};
+  return Math.abs(observation.nowMs - withdrawnMs) < DRAIN_MS;
 }

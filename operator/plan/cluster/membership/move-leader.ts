@@ -14,7 +14,7 @@ import type { MemberAtOrdinal } from "../step.ts";
 export function moveLeader(
   observation: Quorate,
   from: HexId,
-  reason: "ScalingDown" | "RolloutInProgress",
+  reason: "ScalingDown" | "RenewingVolume" | "RolloutInProgress",
   inFlight: Operation,
 ): Decision | undefined {
   const healthy = healthyVoters(observation);

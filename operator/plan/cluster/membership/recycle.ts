@@ -21,10 +21,13 @@ export function recycle(observation: Quorate, pod: Pod, inFlight: Operation): De
     const message = `the PVC of ${pod.name} does not belong to this cluster: the operator leaves it unchanged`;
     return wait("ForeignVolume", message, RETRY_MS.person, inFlight);
   }
-  const message = `${pod.name} holds the data of a removed member: replacing its volume`;
+  const [reason, message] =
+    inFlight.type === "Renew"
+      ? (["RenewingVolume", `${pod.name} has left the cluster: replacing its volume`] as const)
+      : (["RemovedMember", `${pod.name} holds the data of a removed member: replacing its volume`] as const);
   if (claim && !claim.terminating) {
-    return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "RemovedMember", message, inFlight);
+    return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, reason, message, inFlight);
   }
-  if (pod.terminating) return wait("RemovedMember", complaint(observation, pod.ordinal), RETRY_MS.pod, inFlight);
-  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RemovedMember", message, inFlight);
+  if (pod.terminating) return wait(reason, complaint(observation, pod.ordinal), RETRY_MS.pod, inFlight);
+  return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, reason, message, inFlight);
 }

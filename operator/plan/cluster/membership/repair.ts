@@ -2,7 +2,7 @@ import { act, operation } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, dataOf, hasFreshVolume, podAt } from "../member-pod.ts";
 import type { Pod } from "../observation.ts";
-import { nextAttempt } from "./next-attempt.ts";
+import { nextAttempt } from "./joining.ts";
 import type { Operation } from "../operation.ts";
 import { type Quorate, voters } from "../quorum.ts";
 import { holdsRemovedData, recycle } from "./recycle.ts";
@@ -20,7 +20,7 @@ export function repair(observation: Quorate): Decision | undefined {
   return (
     finishDeparture(observation) ??
     restartOutdated(observation) ??
-    renewVolumes(observation) ??
+    recycleWorthless(observation) ??
     replaceLostVoter(observation)
   );
 }
@@ -40,7 +40,7 @@ function finishDeparture(observation: Quorate): Decision | undefined {
   return isNobodys && isLeaving ? recycle(observation, pod, begun) : undefined;
 }
 
-function renewVolumes(observation: Quorate): Decision | undefined {
+function recycleWorthless(observation: Quorate): Decision | undefined {
   const pod = observation.pods.find((candidate) => isWorthless(observation, candidate));
   return pod && recycle(observation, pod, operationOn(observation, pod));
 }

@@ -1,8 +1,4 @@
-import { podName } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/quantity.ts";
-import type { Decision } from "../decision.ts";
-import { RETRY_MS, wait } from "../make-decision.ts";
-import { claimAt } from "../member-pod.ts";
 import type { Claim, Observation } from "../observation.ts";
 import { LOW_SPACE_SHARE, shareInUse, sizedVoters, sizeText } from "./member-space.ts";
 
@@ -24,18 +20,6 @@ export function autoGrowSize(observation: Observation): string | undefined {
 export function smallestRequest(claims: readonly Claim[]): string | undefined {
   const sizes = claims.flatMap(({ isOurs, terminating, size }) => (isOurs && !terminating && size ? [size] : []));
   return sizes.toSorted((a, b) => bytesOf(a) - bytesOf(b))[0];
-}
-
-/** Makes a step that adds a member wait until the member's volume, which starts at the original size, can hold the data. */
-export function afterExpansion(observation: Observation, decision: Decision): Decision {
-  const { step, reason } = decision;
-  if (step.kind !== "AddLearner" && step.kind !== "StartReplace") return decision;
-  const { latched, cluster } = observation;
-  const dataBytes = Math.max(0, ...sizedVoters(observation).map(({ dbSizeInUse }) => dbSizeInUse));
-  const { capacityBytes = Infinity } = claimAt(observation, step.ordinal) ?? {};
-  if (capacityBytes >= Math.min(bytesOf(latched.autoGrowSize), 2 * dataBytes)) return decision;
-  const message = `waiting for the volume of ${podName(cluster.name, step.ordinal)} to expand to ${latched.autoGrowSize ?? ""}`;
-  return wait(reason, message, RETRY_MS.pod, latched.operation);
 }
 
 /** Whether the volumes are below `autoGrow.limit`, or the quota has yet to follow their last growth. */

@@ -1,15 +1,15 @@
 import type { ClusterReason } from "../../../types/condition-reason.ts";
 import type { ConditionUpdate } from "../../../types/condition.ts";
 import type { ClusterConditionType } from "../../../types/etcd-cluster.ts";
-import type { MemberSpace } from "../../../types/running-member.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, servingBehindLogin } from "../login-required.ts";
 import { complaint, isHealthy, leaderOf } from "../member-pod.ts";
-import type { Observation, Pod, Process } from "../observation.ts";
+import type { Observation, Process } from "../observation.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
+import { noSpaceText } from "../space/no-space-text.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
@@ -26,6 +26,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "RestoreFailed",
   "RolloutStalled",
   "RolloutBlocked",
+  "RenewalBlocked",
   "MembershipBlocked",
   "ForeignVolume",
   "ForeignMember",
@@ -39,6 +40,7 @@ export const WRONG: ReadonlySet<ClusterReason> = new Set([
   "AdoptionBlocked",
   "RestoreFailed",
   "RolloutStalled",
+  "RenewalBlocked",
   "ForeignVolume",
   "ForeignMember",
   "RemovedMember",
@@ -91,22 +93,6 @@ function available(observation: Observation): Update {
   if (quorum.status === "False") return { ...quorum, type };
   const reason = leaderOf(observation) ? "MemberUnhealthy" : "NoLeader";
   return { type, status: "False", reason, message: "no member serves linearizable reads" };
-}
-
-function noSpaceText({ cluster, pods }: Observation, full: Pod): string {
-  const short = pods.find((pod) => spaceOf(pod)?.isMemoryFull === true);
-  if (short)
-    return `the key index of ${short.name} has reached its memory limit: increase spec.resources.limits.memory, or delete keys and compact, then run etcdctl alarm disarm`;
-  const failed = pods.find((pod) => spaceOf(pod)?.hasDefragmentationFailed === true);
-  if (failed)
-    return `the database has reached its quota, and the defragmentation of ${failed.name} failed: check its log and its free disk space`;
-  if (cluster.defragment === "Automatic" && spaceOf(full))
-    return "the database has reached its quota: delete keys and compact, or increase the quota, until the data is below 90% of it; the operator then defragments the members and disarms the alarm";
-  return `${full.name} has reached spec.server.quotaBackendBytes or the memory limit of its key index: compact and defragment, or increase the quota or the memory, then run etcdctl alarm disarm`;
-}
-
-function spaceOf({ process }: Pod): MemberSpace | undefined {
-  return process.kind === "Running" ? process.space : undefined;
 }
 
 function isLearner(process: Process): boolean {

@@ -107,6 +107,7 @@ function conditionEvents(before: EtcdClusterStatus, now: EtcdClusterStatus): rea
 const BEGINNINGS: Readonly<Partial<Record<string, EventReason>>> = {
   ScaleUp: "ScalingUp",
   ScaleDown: "ScalingDown",
+  Renew: "RenewalStarted",
   Rollout: "RolloutStarted",
   Delete: "DeletionStarted",
 };
@@ -120,6 +121,7 @@ const TROUBLES = [
   "RecoveryBlocked",
   "RestoreFailed",
   "RolloutStalled",
+  "RenewalBlocked",
   "ForeignVolume",
   "ForeignMember",
   "ClusterIDMismatch",

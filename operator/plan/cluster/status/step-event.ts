@@ -17,6 +17,7 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   DisableAuth: "AuthenticationDisabled",
   Defragment: "DefragmentationStarted",
   DisarmNoSpace: "AlarmDisarmed",
+  DeleteStatefulSet: "StatefulSetReplaced",
   DeletePod: "PodDeleted",
   DeleteClaim: "ClaimDeleted",
   FinalBackup: "FinalBackupStarted",

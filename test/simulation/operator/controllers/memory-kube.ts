@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import type {
   DeleteOptions,
@@ -144,14 +145,20 @@ class MemoryClient {
     if (!this.#kube.store.find(targetOf(kind, { namespace, name }))) this.#note("create", kind);
     return this.#write("apply", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
+      refuseOtherClaimTemplate(store.find(targetOf(kind, { namespace, name })), body);
       return store.apply(targetOf(kind, { namespace, name }), body, OPERATOR).object;
     });
   }
 
-  async delete(kind: ResourceKind, key: ObjectKey, { preconditions }: DeleteOptions = {}): Promise<void> {
+  async delete(kind: ResourceKind, key: ObjectKey, { preconditions, propagation }: DeleteOptions = {}): Promise<void> {
     const wanted = (preconditions ?? {}) as unknown as JsonObject;
     this.#note("delete", kind);
-    await this.#write("delete", kind, key.name, (store) => store.delete(targetOf(kind, key), wanted));
+    await this.#write("delete", kind, key.name, (store) => {
+      const target = targetOf(kind, key);
+      const orphaning = { metadata: { ...wanted, finalizers: ["orphan"] } };
+      if (propagation === "Orphan") store.mergePatch(target, orphaning, { manager: "kubernetes", isStatus: false });
+      return store.delete(target, wanted);
+    });
   }
 
   async evict(kind: ResourceKind, key: ObjectKey, preconditions: object): Promise<void> {
@@ -191,6 +198,12 @@ class MemoryClient {
       throw new KubeError(faultOf(code, { reason, message }, undefined), message, { status: code });
     }
   }
+}
+
+function refuseOtherClaimTemplate(live, applied) {
+  const [before, after] = [live, applied].map((object) => object?.spec?.volumeClaimTemplates);
+  if (before && !isDeepStrictEqual(before, after))
+    throw new Refusal(422, "Invalid", "volumeClaimTemplates is immutable");
 }
 
 const OPERATOR = { manager: FIELD_MANAGER, isStatus: false } as const;

@@ -30,6 +30,8 @@ const PLAIN: Looks = { network: "10.0", podFiller: "" };
 
 /** Images that cannot be pulled. */
 export const BAD_IMAGE = "missing";
+/** A StorageClass whose claims are never bound. */
+export const BAD_CLASS = "missing";
 
 /**
  * What happens around the operator of its own accord, one thing at a time: the StatefulSet controller, the kubelets, the
@@ -124,6 +126,9 @@ export class Nature {
   #sets(): string | undefined {
     for (const set of this.#objects.list("statefulSets")) {
       const { name, generation } = set.metadata;
+      if (isGoing(set.metadata)) return this.#orphanPods(set);
+      const adopted = this.#pods((pod) => this.#adopt(set, pod));
+      if (adopted !== undefined) return adopted;
       const status = (set["status"] ?? {}) as { readonly observedGeneration?: number };
       if (status.observedGeneration !== generation) {
         this.#objects.setStatus("statefulSets", name, { observedGeneration: generation });
@@ -133,6 +138,20 @@ export class Nature {
       if (happened !== undefined) return happened;
     }
     return undefined;
+  }
+
+  /** The garbage collector releases one pod at a time, and then the StatefulSet. */
+  #orphanPods({ metadata: { name, uid } }) {
+    const pod = this.#objects.list("pods").find(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
+    if (pod) this.#objects.patch("pods", pod.metadata.name, { metadata: { ownerReferences: null } });
+    else this.#objects.patch("statefulSets", name, { metadata: { finalizers: [] } });
+    return pod ? `${pod.metadata.name} is an orphan` : `${name} is gone`;
+  }
+
+  #adopt(set, { metadata: { name, ownerReferences } }) {
+    if (ownerReferences || ordinalOfPod(set.metadata.name, name) === undefined) return undefined;
+    this.#objects.patch("pods", name, { metadata: { ownerReferences: [controllerReference(set)] } });
+    return `${name} is adopted`;
   }
 
   #scale(set: StoredObject): string | undefined {
@@ -156,15 +175,18 @@ export class Nature {
   #makePod(set: StoredObject, ordinal: number): void {
     const { template, volumeClaimTemplates } = set["spec"] as SetSpec;
     const name = podName(set.metadata.name, ordinal);
-    const { labels } = volumeClaimTemplates[0].metadata;
     if (!this.#objects.find("claims", `data-${name}`)) {
-      const meta = { name: `data-${name}`, namespace: NAMESPACE, labels, finalizers: [IN_USE] };
+      const meta = {
+        ...volumeClaimTemplates[0].metadata,
+        name: `data-${name}`,
+        namespace: NAMESPACE,
+        finalizers: [IN_USE],
+      };
       const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: meta };
       const { uid } = this.#objects.create("claims", { ...claim, spec: volumeClaimTemplates[0].spec }).metadata;
       this.#members.disks.set(uid, { claimUid: uid });
     }
-    const { apiVersion, kind, metadata } = set;
-    const owner = { apiVersion, kind, name: metadata.name, uid: metadata.uid, controller: true };
+    const owner = controllerReference(set);
     const annotations = { ...template.metadata.annotations, filler: this.#looks.podFiller };
     const meta = { ...template.metadata, annotations, name, ownerReferences: [owner], finalizers: [IN_USE] };
     this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: meta, spec: template.spec });
@@ -181,7 +203,7 @@ export class Nature {
     const disk = this.#members.disks.get(claim.metadata.uid);
     const cluster = labels?.[LABELS.cluster] ?? "";
     const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
-    if (!disk || this.crashing.has(claim.metadata.uid)) return undefined;
+    if (!disk || claim.spec.storageClassName === BAD_CLASS || this.crashing.has(claim.metadata.uid)) return undefined;
     const release = releaseOf({ spec: { containers } });
     const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
     const quotaBytes = Number(flagOf(containers[0]?.command, "quota-backend-bytes"));
@@ -201,6 +223,10 @@ export class Nature {
   #ready(isReady: boolean): object {
     return { type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: timestamp(this.#nowMs()) };
   }
+}
+
+function controllerReference({ apiVersion, kind, metadata: { name, uid } }) {
+  return { apiVersion, kind, name, uid, controller: true };
 }
 
 function isGoing({ deletionTimestamp }: StoredObject["metadata"]): boolean {

@@ -49,6 +49,8 @@ export class Simulation {
   pace = 1;
   /** What somebody else does before every turn: then he, too, takes members away, and the operator need not wait for him. */
   disturb: (() => void) | undefined;
+  /** Runs before every turn, and leaves all invariants in force. */
+  beforeTurn: (() => void) | undefined;
   /** The life whose quorum the test itself has taken. */
   lostLife: string | undefined;
   readonly #honesty = new HonestStatus();
@@ -136,6 +138,7 @@ export class Simulation {
     for (let turn = 0; turn < TURNS_MAX && quiet < QUIET_TURNS; turn++) {
       const before = this.#version;
       this.disturb?.();
+      this.beforeTurn?.();
       const happened = this.#natureActs();
       await this.#operatorActs();
       requireChartRole(this.kube.asked);

@@ -134,6 +134,11 @@ export const SITUATIONS: readonly Situation[] = [
     },
   },
   {
+    name: "a cluster allows the renewal of its volumes",
+    prepare: (simulation) => healthyCluster(simulation, { ...SPEC, replicas: 1 }),
+    run: patched({ storage: { renewal: "Automatic" } }),
+  },
+  {
     name: "a full cluster is compacted",
     prepare: healthyCluster,
     run: async (simulation) => {

@@ -215,15 +215,15 @@ describe("autoGrow", () => {
     expect(claimSizes()).toEqual(["9Gi", "1Gi", "1Gi"]);
   });
 
-  test("a new member joins only when its volume can hold the data", async () => {
+  test("a new member's volume has the grown size from the start", async () => {
     await healthyCluster(simulation, GROWING);
     await holds(600 * MEBIBYTE);
-    let capacity = "1Gi";
-    simulation.disturb = () => simulation.objects.find("claims", "data-x-3") && grant(3, capacity);
+    const sizes = new Set();
+    simulation.kube.store.onChange(
+      ({ object }) => object.kind === "PersistentVolumeClaim" && sizes.add(object.spec.resources.requests.storage),
+    );
     await simulation.lives({ replicas: 4 });
-    expect(condition("Progressing")?.message).toBe("waiting for the volume of x-3 to expand to 1536Mi");
-    capacity = "1536Mi";
-    await simulation.untilAtRest("it has joined", () => isWell(simulation));
+    expect([[...sizes], isWell(simulation)]).toEqual([["1536Mi"], true]);
   });
 
   test("a cluster that adopts grown volumes keeps their quota", async () => {

@@ -6,7 +6,10 @@ import { etcdCluster } from "../../../support/operator-objects.ts";
 import { PLATFORM } from "../../../support/operator-platform.ts";
 
 const setOf = (spec: EtcdClusterSpecInput = {}, claimSize?: string) =>
-  statefulSet(etcdCluster(spec), PLATFORM, { replicas: 2, ...(claimSize !== undefined && { claimSize }) });
+  statefulSet(etcdCluster(spec), PLATFORM, {
+    replicas: 2,
+    ...(claimSize !== undefined && { claim: { size: claimSize } }),
+  });
 
 test("Kubernetes starts all pods at once, restarts none by itself, and keeps every claim", () => {
   expect(setOf({ deletionPolicy: "Delete" }).spec).toMatchObject({

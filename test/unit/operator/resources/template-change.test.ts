@@ -18,7 +18,7 @@ function changed(spec: EtcdClusterSpecInput) {
 }
 
 const existing: ExistingSet = statefulSet(etcdCluster(SMALL), PLATFORM, { replicas: 3 });
-const disk = (gibibytes: number) => () => gibibytes * GiB;
+const disk = (gibibytes: number) => gibibytes * GiB;
 
 test("a larger volume is no reason for another template, whether or not it is there yet", () => {
   for (const size of [2, 8]) {

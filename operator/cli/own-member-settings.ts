@@ -1,0 +1,24 @@
+import { X509Certificate } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { TLS_FOLDER } from "../resources/tls-mode.ts";
+import { hostUrl, peerHostSuffix, PORTS } from "../types/names.ts";
+
+/** The variables with which etcdctl reaches the member of its own pod over TLS. Empty outside such a pod. */
+export function ownMemberSettings(
+  { POD_NAME: pod, POD_NAMESPACE: namespace }: Readonly<Record<string, string | undefined>>,
+  tlsFolder = TLS_FOLDER,
+): Record<string, string> {
+  if (pod === undefined || namespace === undefined) return {};
+  const folder = [join(tlsFolder, pod), tlsFolder].find((each) => existsSync(join(each, "tls.crt")));
+  if (folder === undefined) return {};
+  // A user-provided certificate need not name the loopback address.
+  const loopback = new X509Certificate(readFileSync(join(folder, "tls.crt"))).checkIP("127.0.0.1");
+  const host = loopback ?? `${pod}.${peerHostSuffix({ name: pod.slice(0, pod.lastIndexOf("-")), namespace })}`;
+  return {
+    ETCDCTL_ENDPOINTS: hostUrl(host, PORTS.client, true),
+    ETCDCTL_CACERT: join(folder, "ca.crt"),
+    ETCDCTL_CERT: join(folder, "tls.crt"),
+    ETCDCTL_KEY: join(folder, "tls.key"),
+  };
+}

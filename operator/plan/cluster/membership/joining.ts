@@ -1,0 +1,20 @@
+import { operation } from "../make-decision.ts";
+import type { Observation } from "../observation.ts";
+import type { Operation } from "../operation.ts";
+
+/** The operation under which a pod without a member joins: the renewal of its volume, or else a scale-up. */
+export function joinType({ latched }: Observation, pod: string): "Renew" | "ScaleUp" {
+  return latched.operation?.type === "Renew" && latched.operation.target === pod ? "Renew" : "ScaleUp";
+}
+
+/** Returns the operation for adding a new learner. If the operation already had a learner, `attempt` goes up by one. */
+export function nextAttempt(
+  observation: Observation,
+  type: "ScaleUp" | "Renew" | "Replace",
+  target: string,
+): Operation {
+  const { phase, attempt, startedMs, memberId, podUid } = operation(observation, type, target);
+  // A renewal begins with the ID of the member that left.
+  const hadLearner = (type === "Renew" ? podUid : memberId) !== undefined;
+  return { type, phase, target, startedMs, attempt: hadLearner ? attempt + 1 : attempt };
+}

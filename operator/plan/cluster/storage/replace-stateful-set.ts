@@ -1,0 +1,38 @@
+import type { Decision } from "../decision.ts";
+import { upgradeAfter } from "../lifecycle/upgrade-turn.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
+import type { Observation, Pod } from "../observation.ts";
+import type { Quorate } from "../quorum.ts";
+import { unlessBackingOff } from "../refusal-backoff.ts";
+import { dataTooLarge } from "./smaller-volumes.ts";
+
+const MESSAGE = "replacing the StatefulSet to change its claim template; the pods keep running";
+
+/** Deletes a StatefulSet whose immutable claim template is outdated, and leaves its pods. `adoptPods` makes the next one. */
+export function replaceStatefulSet(observation: Quorate): Decision | undefined {
+  const { statefulSet } = observation;
+  // The next StatefulSet would have the pod template of an operator upgrade before this cluster's turn.
+  if (statefulSet?.hasOutdatedClaimTemplate !== true || upgradeAfter(observation) !== undefined) return undefined;
+  if (dataTooLarge(observation) !== undefined) return undefined;
+  return keepingOperation(observation, act({ kind: "DeleteStatefulSet" }, "ApplyingObjects", MESSAGE));
+}
+
+/** Gives pods without a StatefulSet a new one. It goes first, because the other rules stop pods through the StatefulSet. */
+export function adoptPods(observation: Observation): Decision | undefined {
+  const { statefulSet, pods } = observation;
+  if (statefulSet?.isOrphaning === true)
+    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
+  if (statefulSet || !pods.some(isRunningOrphan)) return undefined;
+  const replicas = Math.max(...pods.map(({ ordinal }) => ordinal)) + 1;
+  return keepingOperation(observation, act({ kind: "ScaleStatefulSet", replicas }, "ApplyingObjects", MESSAGE));
+}
+
+/** Whether a pod of this cluster would outlive it, because no StatefulSet owns the pod. */
+export function isRunningOrphan({ isOrphan, isFormer, terminating }: Pod): boolean {
+  return isOrphan === true && isFormer !== true && !terminating;
+}
+
+function keepingOperation(observation: Observation, decision: Decision): Decision | undefined {
+  const { operation } = observation.latched;
+  return unlessBackingOff(observation, { ...decision, ...(operation && { operation }) });
+}

@@ -1,0 +1,86 @@
+import { createInterface } from "node:readline";
+import type { Command } from "commander";
+import type { KubeObject, WantedObject } from "../kube/kube-object.ts";
+import type { ResourceKind } from "../kube/resource-kind.ts";
+import { parseDuration } from "./flag-values.ts";
+import { follow, type Progress } from "./follow.ts";
+import { outputOption, serialized, withoutManagedFields, type OutputFormat } from "./output.ts";
+import { PluginError } from "./plugin-error.ts";
+import type { Session } from "./session.ts";
+
+/** The flags of every command that writes objects. */
+export interface ChangeFlags {
+  readonly dryRun?: true;
+  readonly wait: boolean;
+  readonly timeout?: number;
+  readonly yes?: true;
+  readonly output?: OutputFormat;
+}
+
+/** Creates `object`, or with `patch` brings an existing object to that state. */
+export interface Write {
+  readonly kind: ResourceKind;
+  readonly object: WantedObject & { readonly metadata: { readonly name: string } };
+  readonly patch?: object;
+}
+
+/** What a command writes, and how it learns the result. */
+export interface Change {
+  readonly writes: readonly Write[];
+  /** What the change discards. The user must confirm it. */
+  readonly loss?: string;
+  readonly progress: () => Promise<Progress>;
+}
+
+/** Adds the flags of `ChangeFlags` to a command. */
+export function changeCommand(command: Command): Command {
+  return command
+    .option("--dry-run", "print the objects and change nothing")
+    .option("--no-wait", "return as soon as the objects are written")
+    .option("--timeout <duration>", "stop waiting after this time (default: no limit)", parseDuration)
+    .option("-y, --yes", "do not ask before data is discarded")
+    .addOption(outputOption());
+}
+
+/** Asks if necessary, writes the objects, and follows the change to its end. */
+export async function makeChange(session: Session, flags: ChangeFlags, change: Change): Promise<void> {
+  const { writes, loss, progress } = change;
+  if (loss !== undefined) session.note(loss);
+  if (flags.dryRun) {
+    const objects = writes.map(({ object }) => ({ ...object, status: undefined }) as KubeObject);
+    return print(session, objects, flags.output ?? "yaml");
+  }
+  if (loss !== undefined && !flags.yes) await confirm(session);
+  const { stdout, stderr } = session.streams;
+  const report = (line: string): void => void (flags.output ? stderr : stdout).write(`${line}\n`);
+  for (const { kind, object, patch } of writes) {
+    const { name } = object.metadata;
+    await (patch ? session.client.mergePatch(kind, session.key(name), patch) : session.client.create(kind, object));
+    report(`${kind.kind.toLowerCase()}/${name} ${patch ? "patched" : "created"}`);
+  }
+  if (flags.wait) report(await follow(session, progress, flags.timeout));
+  if (!flags.output) return;
+  const found = writes.map(({ kind, object }) => session.client.get(kind, session.key(object.metadata.name)));
+  print(session, await Promise.all(found), flags.output);
+}
+
+/** A name for a new object: `base`, shortened if necessary, and the time. */
+export function timedName(base: string, lengthMax: number): string {
+  const time = new Date().toISOString().replaceAll(/\D/g, "").slice(0, 14);
+  return `${base.slice(0, lengthMax - time.length - 1)}-${time}`;
+}
+
+function print({ streams }: Session, objects: readonly KubeObject[], format: OutputFormat): void {
+  const items = objects.map(withoutManagedFields);
+  streams.stdout.write(serialized(items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items }, format));
+}
+
+async function confirm({ streams }: Session): Promise<void> {
+  streams.stderr.write("Continue? [y/N] ");
+  const lines = createInterface({ input: streams.stdin, terminal: false });
+  const answer = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (answer.done === true) streams.stderr.write("\n");
+  if (answer.done === true || !/^y(es)?$/i.test(answer.value.trim()))
+    throw new PluginError("nothing was changed: answer y, or pass --yes");
+}

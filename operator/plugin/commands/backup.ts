@@ -1,0 +1,46 @@
+import type { Command } from "commander";
+import { backupKind } from "../../kube/kvorum-kinds.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
+import { API_VERSION } from "../../types/kind.ts";
+import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { chooseStore, STORE_HELP } from "../choose-store.ts";
+import { NOT_SEEN, type Progress } from "../follow.ts";
+import { bytesText } from "../output.ts";
+import type { OpenSession } from "../session.ts";
+
+interface Flags extends ChangeFlags {
+  readonly store?: string;
+  readonly name?: string;
+}
+
+/** `kubectl kvorum backup CLUSTER`. */
+export function addBackup(program: Command, open: OpenSession): void {
+  const command = program
+    .command("backup")
+    .description("take a backup, and wait until it is verified")
+    .argument("<cluster>")
+    .option("--store <name>", STORE_HELP)
+    .option("--name <name>", "the name of the EtcdBackup (default: the cluster's name and the time)");
+  changeCommand(command).action(async (cluster: string, flags: Flags) => {
+    const session = await open();
+    await session.cluster(cluster);
+    const metadata = session.key(flags.name ?? timedName(cluster, BACKUP_NAME_MAX));
+    const spec = {
+      clusterRef: { name: cluster },
+      storeRef: { name: await chooseStore(session, cluster, flags.store) },
+    };
+    const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
+    await makeChange(session, flags, {
+      writes: [{ kind: backupKind, object }],
+      progress: async () => backupProgress(await session.client.get(backupKind, metadata)),
+    });
+  });
+}
+
+function backupProgress({ status = {} }: EtcdBackup): Progress {
+  const { phase, message = "", revision = 0, sizeBytes = 0, uri = "" } = status;
+  if (phase === undefined) return { state: "Running", message: NOT_SEEN };
+  if (phase === "Failed") return { state: "Failed", message: `the backup failed: ${message}` };
+  if (phase !== "Verified") return { state: "Running", message: `${phase}: ${message}` };
+  return { state: "Done", message: `verified revision ${String(revision)}, ${bytesText(sizeBytes)}, at ${uri}` };
+}

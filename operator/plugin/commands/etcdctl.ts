@@ -1,0 +1,74 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { constants, tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Command } from "commander";
+import { withoutFlagged } from "../../etcd/etcdctl-settings.ts";
+import {
+  accessCommand,
+  clientAccess,
+  loginAdvice,
+  type AccessFlags,
+  type Certificate,
+} from "../members/client-access.ts";
+import { etcdctlPath } from "../members/etcdctl-path.ts";
+import { ChildFailed, PluginError } from "../plugin-error.ts";
+import type { OpenSession } from "../session.ts";
+
+/** The user's own values of these are meant for another cluster. */
+const CONNECTION_VARIABLES = /^ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|INSECURE_.*|DISCOVERY_SRV.*)$/;
+
+/** `kubectl kvorum etcdctl CLUSTER -- ARGS`. */
+export function addEtcdctl(program: Command, open: OpenSession): void {
+  accessCommand(program.command("etcdctl"))
+    .description("run etcd's etcdctl against the cluster, through port-forwards")
+    .usage("<cluster> [options] -- <args...>")
+    .argument("<cluster>")
+    .argument("<args...>", "etcdctl's arguments")
+    .action(async (name: string, args: readonly string[], flags: AccessFlags) => {
+      const session = await open();
+      const cluster = await session.cluster(name);
+      const etcdctl = etcdctlPath();
+      using access = await clientAccess(session, cluster, flags);
+      // etcdctl takes a snapshot only from a single endpoint.
+      const isSnapshot = args.some((arg, at) => arg === "snapshot" && args[at + 1] === "save");
+      const settings = {
+        ETCDCTL_ENDPOINTS: access.endpoints.slice(0, isSnapshot ? 1 : undefined).join(","),
+        ...(access.certificate && certificateFiles(access.certificate)),
+        // A user-provided certificate need not name 127.0.0.1, and etcdctl has no flag for another name.
+        // The API server has already authenticated the pod at the other end of the port-forward.
+        ...(access.certificate && cluster.spec.tls?.secrets && { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: "true" }),
+      };
+      const exitCode = await run(etcdctl, args, withoutFlagged(settings, args));
+      if (exitCode === 0) return;
+      const advice = loginAdvice(cluster, flags);
+      if (advice !== undefined && exitCode < 128) session.note(advice);
+      throw new ChildFailed(exitCode);
+    });
+}
+
+/** Writes the files into a private folder, which is removed when the process exits. */
+function certificateFiles({ ca, cert, key }: Certificate): Record<string, string> {
+  const folder = mkdtempSync(join(tmpdir(), "kubectl-kvorum-"));
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+  const written = (name: string, content: Buffer): string => {
+    writeFileSync(join(folder, name), content, { mode: 0o600 });
+    return join(folder, name);
+  };
+  return {
+    ETCDCTL_CACERT: written("ca.crt", ca),
+    ETCDCTL_CERT: written("tls.crt", cert),
+    ETCDCTL_KEY: written("tls.key", key),
+  };
+}
+
+async function run(etcdctl: string, args: readonly string[], settings: Record<string, string>): Promise<number> {
+  const inherited = Object.entries(process.env).filter(([name]) => !CONNECTION_VARIABLES.test(name));
+  const child = spawn(etcdctl, args, { stdio: "inherit", env: { ...Object.fromEntries(inherited), ...settings } });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));
+  const [code, signal] = (await once(child, "exit").catch((error: unknown) => {
+    throw new PluginError(`cannot run ${etcdctl}: ${(error as Error).message}`);
+  })) as [number | null, NodeJS.Signals];
+  return code ?? 128 + constants.signals[signal];
+}

@@ -1,0 +1,113 @@
+import { Option, type Command } from "commander";
+import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/etcd-cluster.ts";
+import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import { API_VERSION } from "../../types/kind.ts";
+import { finalBackupName } from "../../types/names.ts";
+import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { chooseStore } from "../choose-store.ts";
+import { NOT_SEEN, requireActive, type Progress } from "../follow.ts";
+import { relativeTime } from "../output.ts";
+import { PluginError } from "../plugin-error.ts";
+import { restoreTemplate } from "../restore-template.ts";
+import type { OpenSession, Session } from "../session.ts";
+
+const RESTORE_NAME_MAX = 63;
+const SUFFIX = "-restored";
+
+interface Flags extends ChangeFlags {
+  readonly backup?: string;
+  readonly store?: string;
+  readonly into?: string;
+  readonly inPlace?: true;
+  readonly size?: string;
+}
+
+/** `kubectl kvorum restore CLUSTER`. */
+export function addRestore(program: Command, open: OpenSession): void {
+  const command = program
+    .command("restore")
+    .description("restore a backup of a cluster, into a new cluster or in place")
+    .argument("<cluster>", "the cluster that was backed up; it need not exist")
+    .option("--backup <name>", "the EtcdBackup to restore (default: the newest)")
+    .addOption(new Option("--store <name>", "restore the newest backup in this EtcdBackupStore").conflicts("backup"))
+    .option("--into <name>", `the name of the new cluster (default: CLUSTER${SUFFIX})`)
+    .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
+    .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
+  changeCommand(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
+}
+
+async function restore(session: Session, name: string, flags: Flags): Promise<void> {
+  const cluster = flags.inPlace
+    ? await session.cluster(name)
+    : await session.client.find(clusterKind, session.key(name));
+  const backup = await chooseBackup(session, name, flags);
+  const source = backup
+    ? { backupRef: { name: backup.metadata.name } }
+    : { latest: { storeRef: { name: await chooseStore(session, name, flags.store) }, clusterName: name } };
+  const replaced = flags.inPlace && cluster;
+  if (replaced) requireActive(replaced);
+  const target = replaced
+    ? { clusterName: name, inPlace: true }
+    : { clusterName: await newName(session, name, flags.into), template: restoreTemplate(cluster, backup, flags.size) };
+  const metadata = session.key(timedName(target.clusterName, RESTORE_NAME_MAX));
+  const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
+  await makeChange(session, flags, {
+    writes: [{ kind: restoreKind, object }],
+    ...(replaced && { loss: lossOf(replaced, backup) }),
+    progress: async () => restoreProgress(await session.client.get(restoreKind, metadata)),
+  });
+}
+
+/** Undefined if the operator has to find the newest backup in a store. */
+async function chooseBackup(session: Session, cluster: string, flags: Flags): Promise<EtcdBackup | undefined> {
+  if (flags.store !== undefined) return undefined;
+  const stored = (await session.list(backupKind)).filter(({ metadata, status }) => {
+    return (status?.phase === "Completed" || status?.phase === "Verified") && !metadata.deletionTimestamp;
+  });
+  if (flags.backup !== undefined) {
+    const named = stored.find(({ metadata }) => metadata.name === flags.backup);
+    if (named) return named;
+    throw new PluginError(`there is no completed EtcdBackup ${flags.backup}: "kubectl get etcdbackups" lists them`);
+  }
+  return stored
+    .filter((backup) => backup.spec.clusterRef.name === cluster && hasEveryWrite(backup))
+    .toSorted((a, b) => Date.parse(b.status?.completedAt ?? "") - Date.parse(a.status?.completedAt ?? ""))[0];
+}
+
+/** A backup of one member or volume may lack acknowledged writes. The final backup of a deleted cluster does not. */
+function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
+  const isFinal = metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
+  return spec.member === undefined || (isFinal && status?.logTrouble === undefined);
+}
+
+async function newName(session: Session, original: string, into: string | undefined): Promise<string> {
+  const name = into ?? original.slice(0, CLUSTER_NAME_MAX - SUFFIX.length) + SUFFIX;
+  if (await session.client.find(clusterKind, session.key(name)))
+    throw new PluginError(`the EtcdCluster ${name} exists: choose another name with --into, or pass --in-place`);
+  return name;
+}
+
+function lossOf({ metadata: { name }, status }: EtcdCluster, backup: EtcdBackup | undefined): string {
+  const outage = `${name} is unavailable during the restore.`;
+  if (!backup)
+    return `This replaces the data of ${name} with the store's newest backup. Every later write is lost. ${outage}`;
+  const { revision = 0, startedAt = "", clusterID } = backup.status ?? {};
+  const from = backup.spec.clusterRef.name;
+  const what = `EtcdBackup ${backup.metadata.name} of ${from}, taken at ${startedAt} (${relativeTime(startedAt, Date.now())})`;
+  const newer = (status?.highestRevision ?? 0) - revision;
+  const lost =
+    clusterID === status?.clusterID
+      ? `Every write after revision ${String(revision)} is lost${newer > 0 ? ` (at least ${String(newer)} revisions)` : ""}.`
+      : "All current data is lost, because the backup has another cluster ID.";
+  return `This replaces the data of ${name} with ${what}. ${lost} ${outage}`;
+}
+
+function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
+  const { phase, message = "", restoredRevision = 0 } = status;
+  if (phase === undefined) return { state: "Running", message: NOT_SEEN };
+  if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
+  if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
+  return { state: "Done", message: `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on` };
+}

@@ -1,0 +1,48 @@
+import { styleText } from "node:util";
+import type { Command } from "commander";
+import { isFault } from "../../kube/kube-error.ts";
+import { backupScheduleKind } from "../../kube/kvorum-kinds.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { scrapeMembers } from "../members/member-metrics.ts";
+import { outputOption, serialized, type OutputFormat } from "../output.ts";
+import type { OpenSession, Session } from "../session.ts";
+import { clusterSummary, type StatusFacts } from "../status/cluster-summary.ts";
+import { statusText, type Paint } from "../status/status-text.ts";
+
+/** `kubectl kvorum status CLUSTER`. It reads no Secret. */
+export function addStatus(program: Command, open: OpenSession): void {
+  program
+    .command("status")
+    .description("show the members, space, certificates and backups, and what to do about any problem")
+    .argument("<cluster>")
+    .addOption(outputOption())
+    .action(async (name: string, { output }: { readonly output?: OutputFormat }) => {
+      const session = await open();
+      const facts = await statusFacts(session, await session.cluster(name));
+      const summary = clusterSummary(facts);
+      const { stdout } = session.streams;
+      // styleText adds no colour unless the stream is a terminal that supports it.
+      const paint: Paint = (style, text) => styleText(style, text, { stream: stdout });
+      stdout.write(output ? serialized(summary, output) : statusText(summary, facts.nowMs, paint));
+    });
+}
+
+/** Gathers what the summary is made of. Only the EtcdCluster is essential, so a user with fewer permissions sees less. */
+export async function statusFacts(session: Session, cluster: EtcdCluster): Promise<StatusFacts> {
+  const { name } = cluster.metadata;
+  const [pods, schedules] = await Promise.all([
+    session.pods(name).catch(unlessForbidden),
+    session.list(backupScheduleKind).catch(unlessForbidden),
+  ]);
+  return {
+    cluster,
+    pods: pods ?? [],
+    schedules: schedules?.filter(({ spec }) => spec.clusterRef.name === name),
+    scrapes: pods ? await scrapeMembers(session, pods) : { texts: new Map(), failures: ["you may not list pods"] },
+    nowMs: Date.now(),
+  };
+}
+
+function unlessForbidden(error: unknown): undefined {
+  if (!isFault(error, "Forbidden")) throw error;
+}

@@ -1,0 +1,84 @@
+import { Option, type Command } from "commander";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { clientHost } from "../../types/names.ts";
+import { parseDuration, parsePositive } from "../flag-values.ts";
+import { accessCommand, clientAccess, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { bytesText, outputOption, serialized, table, type OutputFormat } from "../output.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { OpenSession, Session } from "../session.ts";
+import type { PrefixUsage } from "../top/prefix-tally.ts";
+
+const PROGRESS_EVERY_MS = 2000;
+
+interface Flags extends AccessFlags {
+  readonly prefix: string;
+  readonly depth: number;
+  readonly duration: number;
+  readonly sortBy: "bytes" | "keys" | "writes";
+  readonly limit: number;
+  readonly output?: OutputFormat;
+}
+
+/** `kubectl kvorum top CLUSTER`. */
+export function addTop(program: Command, open: OpenSession): void {
+  const command = program
+    .command("top")
+    .description("show the keys, bytes and writes of each prefix")
+    .argument("<cluster>")
+    .option("--prefix <text>", "count only the keys with this prefix", "")
+    .option("--depth <n>", "how many path segments after --prefix make a group", parsePositive, 2)
+    .addOption(
+      new Option("--duration <duration>", "how long to count writes").argParser(parseDuration).default(5000, "5s"),
+    )
+    .addOption(new Option("--sort-by <column>", "the order").choices(["bytes", "keys", "writes"]).default("bytes"))
+    .option("--limit <n>", "how many prefixes to show", parsePositive, 20)
+    .addOption(outputOption());
+  accessCommand(command).action(async (name: string, flags: Flags) => {
+    const session = await open();
+    const usage = await measure(session, await session.cluster(name), flags);
+    const shown = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
+    const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
+    const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
+    const seconds = flags.duration / 1000;
+    const cells = ({ prefix, keys, bytes, writes }: PrefixUsage): readonly string[] => {
+      return [prefix, String(keys), bytesText(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
+    };
+    const label = shown.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
+    session.streams.stdout.write(
+      flags.output
+        ? serialized({ seconds, prefixes: shown, total }, flags.output)
+        : table([["PREFIX", "KEYS", "BYTES", "WRITES/S"], ...[...shown, { prefix: label, ...total }].map(cells)]),
+    );
+  });
+}
+
+async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Promise<readonly PrefixUsage[]> {
+  // Only this command needs gRPC.
+  const [{ Client }, { measureUsage }] = await Promise.all([
+    import("../../../server/client/client.ts"),
+    import("../top/measure-usage.ts"),
+  ]);
+  using access = await clientAccess(session, cluster, flags);
+  const tls = access.certificate && { ...access.certificate, serverName: clientHost(cluster.metadata) };
+  const client = new Client({ endpoints: access.endpoints, ...(tls && { tls }) });
+  let shownMs = performance.now();
+  const onProgress = (readKeys: number, allKeys: number): void => {
+    if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
+    shownMs = performance.now();
+    session.note(`read ${String(readKeys)} of ${String(allKeys)} keys`);
+  };
+  if (flags.duration > 0) session.note(`counting writes for ${String(flags.duration / 1000)}s`);
+  try {
+    return await measureUsage(client, {
+      prefix: flags.prefix,
+      depth: flags.depth,
+      durationMs: flags.duration,
+      onProgress,
+    });
+  } catch (error) {
+    const advice = loginAdvice(cluster, flags) ?? `see "kubectl kvorum status ${cluster.metadata.name}"`;
+    throw new PluginError(`cannot read the keys: ${(error as Error).message}; ${advice}`, { cause: error });
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,64 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { isFault } from "../kube/kube-error.ts";
+import type { ClusterReason } from "../types/condition-reason.ts";
+import { findCondition } from "../types/condition.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { PluginError } from "./plugin-error.ts";
+import type { Session } from "./session.ts";
+
+const POLL_MS = 1000;
+/** An unchanged message is repeated this often, to show that the plugin still runs. */
+const REPEAT_MS = 30_000;
+
+/** The message for an object that has no status yet. */
+export const NOT_SEEN = "waiting for the operator, which must be running and watching this namespace";
+
+/** The state of a change that the operator is making. */
+export interface Progress {
+  readonly state: "Running" | "Done" | "Failed";
+  readonly message: string;
+}
+
+/** Polls a change and prints its progress. Returns its last message, or throws if it fails. */
+export async function follow(session: Session, poll: () => Promise<Progress>, timeoutMs = 0): Promise<string> {
+  const startMs = performance.now();
+  let shown = { message: "", atMs: 0 };
+  for (;;) {
+    const { state, message } = await poll().catch((error: unknown): Progress => {
+      if (!isFault(error, "Unavailable", "Timeout", "TooManyRequests")) throw error;
+      return { state: "Running", message: `retrying: ${error.message}` };
+    });
+    if (state === "Done") return message;
+    if (state === "Failed") throw new PluginError(message);
+    const atMs = performance.now() - startMs;
+    if (timeoutMs > 0 && atMs >= timeoutMs)
+      throw new PluginError(`timed out, and the operator continues with the change: ${message}`);
+    if (message !== shown.message || atMs - shown.atMs >= REPEAT_MS) {
+      session.note(`[${(atMs / 1000).toFixed(0)}s] ${message}`);
+      shown = { message, atMs };
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+/** The progress of a change to a cluster. `result` is set once the change has taken effect, and counts when the cluster is Ready. */
+export function clusterProgress(
+  { metadata, status }: EtcdCluster,
+  failures: readonly ClusterReason[],
+  result: string | undefined,
+): Progress {
+  const ready = findCondition(status?.conditions, "Ready");
+  if (!ready || status?.observedGeneration !== metadata.generation) return { state: "Running", message: NOT_SEEN };
+  const { reason, message } = ready;
+  if (failures.some((failure) => failure === reason)) return { state: "Failed", message: `${reason}: ${message}` };
+  if (ready.status !== "True") return { state: "Running", message };
+  return result === undefined
+    ? { state: "Running", message: "waiting for the operator's next step" }
+    : { state: "Done", message: result };
+}
+
+/** Refuses a change that the operator would not begin. */
+export function requireActive({ metadata: { name }, spec }: EtcdCluster): void {
+  if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false first`);
+  if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up first`);
+}

@@ -1,0 +1,33 @@
+import { spawnSync } from "node:child_process";
+import { accessSync, constants, existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { PluginError } from "../plugin-error.ts";
+
+/** The program that fetches the pinned etcdctl: beside the bundle, or else in a checkout. */
+const FETCHERS = ["./tools/pinned-etcdctl.js", "../../../tools/pinned-etcdctl.ts"];
+
+/** The etcdctl on the PATH, or else the pinned one, which is fetched once. */
+export function etcdctlPath(): string {
+  const folders = (process.env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
+  return folders.map((folder) => join(folder, "etcdctl")).find(isExecutable) ?? pinnedEtcdctl();
+}
+
+function pinnedEtcdctl(): string {
+  const fetcher = FETCHERS.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync);
+  const fetched =
+    fetcher === undefined
+      ? undefined
+      : spawnSync(process.execPath, [fetcher], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" });
+  if (fetched?.status === 0) return fetched.stdout.trim();
+  throw new PluginError("etcdctl is not on the PATH, and could not be fetched: install it from etcd's release");
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}

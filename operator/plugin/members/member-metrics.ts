@@ -1,0 +1,44 @@
+import { get } from "node:http";
+import { text } from "node:stream/consumers";
+import { PORTS } from "../../types/names.ts";
+import type { MemberPod, Session } from "../session.ts";
+import { forwardPorts } from "./port-forward.ts";
+
+const SCRAPE_LIMIT_MS = 5000;
+
+/** The members' metrics in Prometheus' text format, by pod, and why any are missing. */
+export interface Scrapes {
+  readonly texts: ReadonlyMap<string, string>;
+  readonly failures: readonly string[];
+}
+
+/** Reads the metrics of all members at the same moment. The metrics port needs no certificate. */
+export async function scrapeMembers(session: Session, pods: readonly MemberPod[]): Promise<Scrapes> {
+  using forwards = await forwardPorts(session, pods, PORTS.metrics);
+  const [texts, failures] = [new Map<string, string>(), [...forwards.failures]];
+  await Promise.all(
+    forwards.open.map(async ({ pod: { metadata }, port }) => {
+      await scrape(port).then(
+        (metrics) => texts.set(metadata.name, metrics),
+        (error: unknown) => failures.push(`cannot read the metrics of ${metadata.name}: ${(error as Error).message}`),
+      );
+    }),
+  );
+  return { texts, failures };
+}
+
+/** The value of a metric that has no labels. */
+export function gauge(metrics: string | undefined, name: string): number | undefined {
+  const line = metrics?.split("\n").find((each) => each.startsWith(`${name} `));
+  return line === undefined ? undefined : Number(line.slice(name.length + 1));
+}
+
+function scrape(port: number): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const signal = AbortSignal.timeout(SCRAPE_LIMIT_MS);
+    get({ host: "127.0.0.1", port, path: "/metrics", agent: false, signal }, (response) => {
+      if (response.statusCode !== 200) reject(new Error(`HTTP status ${String(response.statusCode)}`));
+      text(response).then(resolve, reject);
+    }).once("error", reject);
+  });
+}

@@ -1,0 +1,70 @@
+import { spawn, type ChildProcess } from "node:child_process";
+import { PluginError } from "../plugin-error.ts";
+import type { MemberPod, Session } from "../session.ts";
+
+const START_LIMIT_MS = 10_000;
+
+/** A local port that leads to a port of one pod. */
+export interface Forward {
+  readonly pod: MemberPod;
+  readonly port: number;
+}
+
+/** The forwards that started, and why the others did not. Disposing of it stops them. */
+export interface Forwards extends Disposable {
+  readonly open: readonly Forward[];
+  readonly failures: readonly string[];
+}
+
+/**
+ * Runs `kubectl port-forward` for each running pod. The class in @kubernetes/client-node has no back-pressure, so it
+ * would hold a whole snapshot in memory.
+ */
+export async function forwardPorts(session: Session, pods: readonly MemberPod[], port: number): Promise<Forwards> {
+  const stops: (() => void)[] = [];
+  const stop = (): void => {
+    process.off("exit", stop);
+    for (const each of stops) each();
+  };
+  process.on("exit", stop);
+  const running = pods.filter(({ metadata, status }) => status?.phase === "Running" && !metadata.deletionTimestamp);
+  const results = await Promise.allSettled(running.map((pod) => forward(session, pod, port, stops)));
+  return {
+    open: results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])),
+    failures: [
+      ...new Set(results.flatMap((each) => (each.status === "rejected" ? [(each.reason as Error).message] : []))),
+    ],
+    [Symbol.dispose]: stop,
+  };
+}
+
+function forward(session: Session, pod: MemberPod, port: number, stops: (() => void)[]): Promise<Forward> {
+  const target = [`--namespace=${session.namespace}`, `pod/${pod.metadata.name}`, `:${String(port)}`];
+  // In a process group of its own, it survives Ctrl-C until etcdctl has released its locks.
+  const child = spawn("kubectl", [...session.kubectlFlags, "port-forward", "--address=127.0.0.1", ...target], {
+    stdio: ["ignore", "pipe", "pipe"],
+    detached: true,
+  });
+  stops.push(() => killGroup(child));
+  const { promise, resolve, reject } = Promise.withResolvers<Forward>();
+  const fail = (why: string): void => reject(new PluginError(`cannot forward a port to ${pod.metadata.name}: ${why}`));
+  const timer = setTimeout(() => fail("kubectl did not connect in time"), START_LIMIT_MS);
+  let lastError = "";
+  child.stderr.on("data", (data: Buffer) => (lastError = data.toString().trim()));
+  child.stdout.on("data", (data: Buffer) => {
+    const local = /Forwarding from 127\.0\.0\.1:(\d+)/.exec(data.toString())?.[1];
+    if (local !== undefined) resolve({ pod, port: Number(local) });
+  });
+  child.once("error", (error) => reject(new PluginError(`cannot run kubectl (${error.message}): put it on the PATH`)));
+  child.once("close", () => fail(lastError));
+  return promise.finally(() => clearTimeout(timer));
+}
+
+/** `kubectl` may be a wrapper script, whose child would keep the port and the pipes open. */
+function killGroup({ pid, exitCode }: ChildProcess): void {
+  try {
+    if (pid !== undefined && exitCode === null) process.kill(-pid, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}

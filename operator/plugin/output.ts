@@ -1,0 +1,50 @@
+import { stripVTControlCharacters } from "node:util";
+import { Option } from "commander";
+import { stringify } from "yaml";
+import type { KubeObject } from "../kube/kube-object.ts";
+
+export type OutputFormat = "json" | "yaml";
+
+/** `-o`, which replaces a command's text with data. */
+export function outputOption(): Option {
+  return new Option("-o, --output <format>", "print the result as data").choices(["json", "yaml"]);
+}
+
+/** Serializes a value. The YAML follows version 1.1, as kubectl reads it. */
+export function serialized(value: unknown, format: OutputFormat): string {
+  if (format === "json") return `${JSON.stringify(value, undefined, 2)}\n`;
+  return stringify(value, { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 });
+}
+
+/** An object without the field ownership that kubectl also hides. */
+export function withoutManagedFields<T extends KubeObject>(object: T): T {
+  return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
+}
+
+/** Aligns cells in columns, as kubectl does. Colours take no width. */
+export function table(rows: readonly (readonly string[])[]): string {
+  const width = (cell = ""): number => stripVTControlCharacters(cell).length;
+  const widths = (rows[0] ?? []).map((_, at) => rows.reduce((most, row) => Math.max(most, width(row[at])), 0));
+  const padded = (cell: string, at: number): string => cell + " ".repeat((widths[at] ?? 0) - width(cell));
+  return rows.map((row) => `${row.map(padded).join("   ").trimEnd()}\n`).join("");
+}
+
+/** A size such as `1.5 MiB`. */
+export function bytesText(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${String(Number((bytes / 1024 ** power).toFixed(1)))} ${units[power] ?? ""}`;
+}
+
+/** A moment relative to now, such as `5m ago` or `in 12d`. */
+export function relativeTime(time: string, nowMs: number): string {
+  const seconds = Math.round((Date.parse(time) - nowMs) / 1000);
+  const units = [
+    [86_400, "d"],
+    [3600, "h"],
+    [60, "m"],
+  ] as const;
+  const [size, unit] = units.find(([each]) => Math.abs(seconds) >= 2 * each) ?? [1, "s"];
+  const span = `${String(Math.floor(Math.abs(seconds) / size))}${unit}`;
+  return seconds > 0 ? `in ${span}` : `${span} ago`;
+}

@@ -1,0 +1,70 @@
+import { Command, CommanderError } from "commander";
+import { OPERATOR_VERSION } from "../config/version.ts";
+import { ConnectionError } from "../kube/connection.ts";
+import { isFault, KubeError } from "../kube/kube-error.ts";
+import { addBackup } from "./commands/backup.ts";
+import { addEtcdctl } from "./commands/etcdctl.ts";
+import { addRecover } from "./commands/recover.ts";
+import { addRenew } from "./commands/renew.ts";
+import { addReport } from "./commands/report.ts";
+import { addRestart } from "./commands/restart.ts";
+import { addRestore } from "./commands/restore.ts";
+import { addStatus } from "./commands/status.ts";
+import { addTop } from "./commands/top.ts";
+import { ChildFailed, PluginError } from "./plugin-error.ts";
+import { Session, type ConnectionFlags, type OpenSession, type Streams } from "./session.ts";
+
+const COMMANDS = [addStatus, addEtcdctl, addBackup, addRestore, addRecover, addRestart, addRenew, addTop, addReport];
+
+/** Runs `kubectl kvorum`, and returns its exit code. */
+export async function pluginMain(args: readonly string[], streams: Streams): Promise<number> {
+  const program = new Command("kubectl kvorum")
+    .description("Inspects and operates EtcdClusters.")
+    .option("-n, --namespace <name>", "the cluster's namespace (default: that of the context)")
+    .option("--context <name>", "the kubeconfig context to use")
+    .option("--kubeconfig <file>", "the kubeconfig file to use")
+    .version(`kubectl-kvorum ${OPERATOR_VERSION}`, "--version")
+    .exitOverride()
+    .configureHelp({ helpWidth: 120, showGlobalOptions: true })
+    .configureOutput({
+      writeOut: (text) => void streams.stdout.write(text),
+      writeErr: (text) => void streams.stderr.write(text),
+    })
+    .showHelpAfterError('Run "kubectl kvorum --help" for usage.');
+  let session: Session | undefined;
+  const open: OpenSession = async () => (session = await Session.open(program.opts<ConnectionFlags>(), streams));
+  for (const add of COMMANDS) add(program, open);
+  try {
+    await program.parseAsync(inCommanderForm(args), { from: "user" });
+    return 0;
+  } catch (error) {
+    if (error instanceof CommanderError || error instanceof ChildFailed) return error.exitCode;
+    if (!(error instanceof PluginError || error instanceof ConnectionError || error instanceof KubeError)) throw error;
+    streams.stderr.write(`error: ${error.message}${adviceOn(error)}\n`);
+    return 1;
+  } finally {
+    session?.close();
+  }
+}
+
+const SPELLINGS: ReadonlyMap<string, readonly string[]> = new Map([
+  ["--dry-run=client", ["--dry-run"]],
+  ["--dry-run=none", []],
+  ["--wait=false", ["--no-wait"]],
+  ["--wait=true", []],
+  ["--wait", []],
+]);
+
+/** Translates the spellings of kubectl's flags that commander does not know. Arguments after `--` stay as they are. */
+function inCommanderForm(args: readonly string[]): readonly string[] {
+  const end = args.includes("--") ? args.indexOf("--") : args.length;
+  const own = args
+    .slice(0, end)
+    .flatMap((arg) => SPELLINGS.get(arg) ?? (/^-[a-z]=/.test(arg) ? [arg.slice(0, 2), arg.slice(3)] : [arg]));
+  return [...own, ...args.slice(end)];
+}
+
+function adviceOn(error: Error): string {
+  if (isFault(error, "Unavailable", "Timeout", "Unauthorized")) return ". Check --context and --kubeconfig";
+  return isFault(error, "Forbidden") ? ". Ask for that permission, or check --namespace" : "";
+}

@@ -1,0 +1,14 @@
+/** A failure that the user can act on. Its message names the cause and the remedy. */
+export class PluginError extends Error {
+  override readonly name: string = "PluginError";
+}
+
+/** A program that the plugin ran has failed, and has printed why. The plugin exits with the same code. */
+export class ChildFailed extends Error {
+  readonly exitCode: number;
+
+  constructor(exitCode: number) {
+    super(`exit code ${String(exitCode)}`);
+    this.exitCode = exitCode;
+  }
+}

@@ -1,0 +1,97 @@
+import type { KubeObject } from "../../kube/kube-object.ts";
+
+const REDACTED = "(redacted)";
+
+/** The log fields whose text the programs choose themselves. Any other field may quote a client. */
+const OWN_TEXT: ReadonlySet<string> = new Set([
+  "level",
+  "ts",
+  "caller",
+  "msg",
+  "error",
+  "stack",
+  "reason",
+  "remedy",
+  "code",
+  "request",
+  "response type",
+  "controller",
+  "cluster",
+  "backup",
+  "step",
+]);
+/** The fields that hold member IDs, durations, addresses of members and versions. */
+const OWN_NAME = /(^|[- ])(id|took|duration|spent|version|urls|state|leader|term|index|revision|size|bytes)$/;
+/** Node prints these when a process crashes. */
+const CRASH_LINE = /^( {4}at |FATAL ERROR: )/;
+
+/** Keeps the parts of a JSON log that cannot hold a key, a value or a credential. */
+export function redactedLog(log: string, isWanted: (entry: Record<string, unknown>) => boolean = () => true): string {
+  return log
+    .split("\n")
+    .filter((line) => line !== "")
+    .flatMap((line) => {
+      const entry = parsed(line);
+      if (!entry) return [CRASH_LINE.test(line) ? line : REDACTED];
+      if (!isWanted(entry)) return [];
+      const fields = Object.entries(entry).map(([name, value]) => [
+        name,
+        isHarmless(name, value) ? redactedValue(value) : REDACTED,
+      ]);
+      return [JSON.stringify(Object.fromEntries(fields))];
+    })
+    .map((line) => `${line}\n`)
+    .join("");
+}
+
+/** An object without the places in which users and other tools put free text: annotations and environment values. */
+export function redactedObject(object: KubeObject): unknown {
+  return JSON.parse(JSON.stringify(object), (name, value: unknown) => {
+    if (name === "managedFields") return undefined;
+    if (name === "annotations") return redactedAnnotations(value as Record<string, string>);
+    if (name === "env" && Array.isArray(value)) return value.map(redactedVariable);
+    if (name === "terminated") return redactedTermination(value as { readonly message?: string });
+    return typeof value === "string" ? redactedText(value) : value;
+  });
+}
+
+/** A message without the log line that it quotes after a container's exit code, and without logins in URLs. */
+export function redactedText(text: string): string {
+  return withoutPassword(text).replaceAll(/(exit code \d+): .*/g, `$1: ${REDACTED}`);
+}
+
+/** After a crash, the kubelet copies the end of the log into this message. */
+function redactedTermination(state: { readonly message?: string }): object {
+  return state.message === undefined ? state : { ...state, message: redactedLog(state.message) };
+}
+
+function redactedAnnotations(annotations: Record<string, string>): Record<string, string> {
+  const isKnown = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
+  return Object.fromEntries(Object.entries(annotations).map(([name, text]) => [name, isKnown(name) ? text : REDACTED]));
+}
+
+function redactedVariable(variable: { readonly value?: string }): object {
+  return variable.value === undefined ? variable : { ...variable, value: REDACTED };
+}
+
+/** The URL of a proxy or an endpoint may hold a login. */
+function withoutPassword(text: string): string {
+  return text.replaceAll(/:\/\/[^\s/@]{1,512}@/g, `://${REDACTED}@`);
+}
+
+function redactedValue(value: unknown): unknown {
+  return typeof value === "string" ? redactedText(value) : value;
+}
+
+function isHarmless(name: string, value: unknown): boolean {
+  return typeof value === "number" || typeof value === "boolean" || OWN_TEXT.has(name) || OWN_NAME.test(name);
+}
+
+function parsed(line: string): Record<string, unknown> | undefined {
+  if (!line.startsWith("{")) return undefined;
+  try {
+    return JSON.parse(withoutPassword(line)) as Record<string, unknown>;
+  } catch {
+    return undefined;
+  }
+}

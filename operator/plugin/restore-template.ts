@@ -1,0 +1,57 @@
+import { wantedVolumeSize } from "../resources/volume-size.ts";
+import type { EtcdBackup } from "../types/etcd-backup.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { quantityValue } from "../types/quantity.ts";
+
+const GIBIBYTE = 2 ** 30;
+/** The snapshot should stay below 80% of a quota that is half of the volume. */
+const VOLUME_PER_SNAPSHOT = 2.5;
+/** Up to this snapshot size, the defaults of an EtcdCluster are enough. */
+const DEFAULTS_HOLD_BYTES = 4 * GIBIBYTE;
+
+/**
+ * The spec of a restored cluster: the settings of the original, if it still exists. Its Service type and its certificate
+ * sources are left out, because they belong to one cluster only. So is its deletion policy.
+ */
+export function restoreTemplate(
+  original: EtcdCluster | undefined,
+  backup: EtcdBackup | undefined,
+  size?: string,
+): object {
+  if (!original) return storageFor(size ?? sizeFor(backup));
+  const { spec, status } = original;
+  const { version, image, server, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
+  const mode = spec.tls?.mode ?? status?.tls?.mode;
+  const compatibility = server.compatibility ?? (status?.etcdVersion?.startsWith("3.6.") === true ? "v3.6" : undefined);
+  const volume = size ?? wantedVolumeSize(original);
+  const hasGrown = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
+  return {
+    replicas: spec.replicas || status?.voters,
+    version,
+    image,
+    // Without autoGrow, the default quota would end at 8Gi.
+    storage: { ...(hasGrown && { autoGrow: { limit: volume } }), ...spec.storage, size: volume },
+    server: { ...server, compatibility },
+    maintenance,
+    resources,
+    scheduling,
+    podMetadata,
+    disruption,
+    access,
+    tls: mode && { mode },
+    auth,
+  };
+}
+
+function sizeFor(backup: EtcdBackup | undefined): string | undefined {
+  const { sizeBytes = 0 } = backup?.status ?? {};
+  if (sizeBytes <= DEFAULTS_HOLD_BYTES) return undefined;
+  return `${String(Math.ceil((VOLUME_PER_SNAPSHOT * sizeBytes) / GIBIBYTE))}Gi`;
+}
+
+/** The default quota ends at 8Gi, so a larger volume names its quota. */
+function storageFor(size: string | undefined): object {
+  if (size === undefined) return {};
+  const quotaBackendBytes = Math.floor((quantityValue(size) ?? 0) / 2);
+  return { storage: { size }, ...(quotaBackendBytes > 8 * GIBIBYTE && { server: { quotaBackendBytes } }) };
+}

@@ -1,0 +1,99 @@
+import { OPERATOR_VERSION } from "../config/version.ts";
+import { systemClock } from "../kube/clock.ts";
+import { podKind } from "../kube/kinds.ts";
+import { KubeClient } from "../kube/kube-client.ts";
+import { isFault } from "../kube/kube-error.ts";
+import type { KubeObject } from "../kube/kube-object.ts";
+import { clusterKind } from "../kube/kvorum-kinds.ts";
+import type { ObjectKey } from "../kube/object-key.ts";
+import type { ResourceKind } from "../kube/resource-kind.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { memberSelector, selectorText } from "../types/names.ts";
+import { PluginError } from "./plugin-error.ts";
+
+const PLUGIN = "kubectl-kvorum";
+
+/** Results go to `stdout`. Progress, questions and errors go to `stderr`. */
+export interface Streams {
+  readonly stdin: NodeJS.ReadableStream;
+  readonly stdout: NodeJS.WritableStream;
+  readonly stderr: NodeJS.WritableStream;
+}
+
+/** kubectl's flags that choose the API server and the namespace. */
+export interface ConnectionFlags {
+  readonly namespace?: string;
+  readonly context?: string;
+  readonly kubeconfig?: string;
+}
+
+export type OpenSession = () => Promise<Session>;
+export type MemberPod = NonNullable<(typeof podKind)["objects"]>;
+
+/** One run of the plugin: the API server, the namespace and the terminal. */
+export class Session {
+  readonly client: KubeClient;
+  readonly namespace: string;
+  readonly streams: Streams;
+  /** The flags that make kubectl use the same API server. */
+  readonly kubectlFlags: readonly string[];
+
+  private constructor(client: KubeClient, namespace: string, streams: Streams, kubectlFlags: readonly string[]) {
+    this.client = client;
+    this.namespace = namespace;
+    this.streams = streams;
+    this.kubectlFlags = kubectlFlags;
+  }
+
+  static async open({ namespace, context, kubeconfig }: ConnectionFlags, streams: Streams): Promise<Session> {
+    // The library takes a second to load, which `--help` does without.
+    const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
+    const connection = kubeconfigConnection({ ...(kubeconfig && { file: kubeconfig }), ...(context && { context }) });
+    const client = new KubeClient({
+      connection,
+      clock: systemClock,
+      random: Math.random,
+      userAgent: `${PLUGIN}/${OPERATOR_VERSION}`,
+      fieldManager: PLUGIN,
+    });
+    const flags = [...(kubeconfig ? [`--kubeconfig=${kubeconfig}`] : []), ...(context ? [`--context=${context}`] : [])];
+    return new Session(client, namespace || connection.namespace || "default", streams, flags);
+  }
+
+  key(name: string): ObjectKey {
+    return { namespace: this.namespace, name };
+  }
+
+  async list<T extends KubeObject>(kind: ResourceKind<T>, labels?: Record<string, string>): Promise<readonly T[]> {
+    const selection = { namespace: this.namespace, ...(labels && { labelSelector: selectorText(labels) }) };
+    return (await this.client.list(kind, selection)).items;
+  }
+
+  /** The EtcdCluster of that name. If there is none, the error lists those that exist. */
+  async cluster(name: string): Promise<EtcdCluster> {
+    const cluster = await this.client.find(clusterKind, this.key(name));
+    if (cluster) return cluster;
+    const others = await this.list(clusterKind).catch((error: unknown) => {
+      if (!isFault(error, "NotFound")) throw error;
+      throw new PluginError("this Kubernetes does not know EtcdClusters: check --context, or install the operator");
+    });
+    const advice =
+      others.length === 0
+        ? "choose another namespace with --namespace"
+        : `it has ${others.map(({ metadata }) => metadata.name).join(", ")}`;
+    throw new PluginError(`there is no EtcdCluster ${name} in the namespace ${this.namespace}: ${advice}`);
+  }
+
+  pods(cluster: string): Promise<readonly MemberPod[]> {
+    return this.list(podKind, memberSelector(cluster));
+  }
+
+  /** Prints a line of progress or a warning. */
+  note(text: string): void {
+    this.streams.stderr.write(`${text}\n`);
+  }
+
+  close(): void {
+    this.client.close();
+  }
+}

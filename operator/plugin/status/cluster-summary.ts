@@ -1,0 +1,111 @@
+import { commandWords } from "../../resources/command-words.ts";
+import { quotaOf } from "../../resources/server-arguments.ts";
+import { findCondition } from "../../types/condition.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { gauge, type Scrapes } from "../members/member-metrics.ts";
+import type { MemberPod } from "../session.ts";
+import { problems, type Problem } from "./problems.ts";
+
+/** What `status` has read. */
+export interface StatusFacts {
+  readonly cluster: EtcdCluster;
+  readonly pods: readonly MemberPod[];
+  /** The cluster's schedules. Undefined if the user may not list them. */
+  readonly schedules: readonly EtcdBackupSchedule[] | undefined;
+  readonly scrapes: Scrapes;
+  readonly nowMs: number;
+}
+
+/** One member. A figure that is not known is undefined. */
+export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
+  readonly role: MemberStatus["role"];
+  readonly node: string | undefined;
+  /** The committed log entries that the member has not applied yet. */
+  readonly lagEntries: number | undefined;
+  readonly keys: number | undefined;
+  readonly dbSizeBytes: number | undefined;
+  readonly dbSizeInUseBytes: number | undefined;
+  readonly quotaBytes: number | undefined;
+}
+
+/** The result of `status`, as `-o json` prints it. */
+export interface ClusterSummary {
+  readonly name: string;
+  readonly namespace: string;
+  readonly ready: boolean;
+  /** The reason and the message of the Ready condition. */
+  readonly reason: string;
+  readonly message: string;
+  readonly replicas: number;
+  readonly leader: string | undefined;
+  readonly version: string | undefined;
+  readonly etcdVersion: string | undefined;
+  readonly endpoint: string | undefined;
+  readonly volumeSize: string | undefined;
+  readonly tls: EtcdClusterStatus["tls"];
+  readonly authentication: boolean | undefined;
+  readonly lastBackup: EtcdClusterStatus["lastBackup"];
+  readonly nextBackupAt: string | undefined;
+  readonly members: readonly MemberSummary[];
+  readonly problems: readonly Problem[];
+  /** Why some figures come from the cluster's status instead of from the members. */
+  readonly warnings: readonly string[];
+}
+
+/** Summarizes a cluster. */
+export function clusterSummary(facts: StatusFacts): ClusterSummary {
+  const { metadata, spec, status = {} } = facts.cluster;
+  const ready = findCondition(status.conditions, "Ready");
+  const nextBackups = facts.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
+  return {
+    name: metadata.name,
+    namespace: metadata.namespace,
+    ready: ready?.status === "True",
+    reason: ready?.reason ?? "Unknown",
+    message: ready?.message ?? "the cluster has no status yet",
+    replicas: spec.replicas,
+    // Without a quorum, the status keeps the last leader.
+    leader: status.quorumLostAt === undefined && spec.replicas > 0 ? status.leader || undefined : undefined,
+    version: status.version,
+    etcdVersion: status.etcdVersion,
+    endpoint: status.endpoints?.client,
+    volumeSize: status.volumeSize,
+    tls: status.tls,
+    authentication: status.auth?.enabled,
+    lastBackup: status.lastBackup,
+    nextBackupAt: nextBackups?.toSorted()[0],
+    members: (status.members ?? []).map((member) => memberSummary(facts, member)),
+    problems: problems(facts.cluster, facts.schedules, facts.nowMs),
+    warnings: facts.scrapes.failures,
+  };
+}
+
+function memberSummary(facts: StatusFacts, member: MemberStatus): MemberSummary {
+  const { name, phase, healthy, role } = member;
+  const pod = facts.pods.find(({ metadata }) => metadata.name === name);
+  const metrics = facts.scrapes.texts.get(name);
+  return {
+    name,
+    role,
+    phase,
+    healthy,
+    node: pod?.spec?.nodeName,
+    lagEntries: lagOf(facts, member),
+    keys: gauge(metrics, "etcd_debugging_mvcc_keys_total"),
+    dbSizeBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_bytes") ?? member.dbSizeBytes,
+    dbSizeInUseBytes: gauge(metrics, "etcd_mvcc_db_total_size_in_use_in_bytes") ?? member.dbSizeInUseBytes,
+    quotaBytes: gauge(metrics, "etcd_server_quota_backend_bytes") ?? quotaOf(commandWords(pod)),
+  };
+}
+
+/** Only figures of the same moment can be compared, so the status is used only if no member's metrics were read. */
+function lagOf({ scrapes, cluster }: StatusFacts, { name, raftIndex }: MemberStatus): number | undefined {
+  const isLive = scrapes.texts.size > 0;
+  const own = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
+  const committed = isLive
+    ? [...scrapes.texts.values()].map((metrics) => gauge(metrics, "etcd_server_proposals_committed_total") ?? 0)
+    : (cluster.status?.members ?? []).map((member) => member.raftIndex ?? 0);
+  return own === undefined ? undefined : Math.max(own, ...committed) - own;
+}

@@ -1,0 +1,100 @@
+import { findCondition, type Condition } from "../../types/condition.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { ClusterConditionType, EtcdCluster } from "../../types/etcd-cluster.ts";
+import { relativeTime } from "../output.ts";
+
+const EXPIRY_WARNING_MS = 30 * 86_400_000;
+const RUNBOOK = "; see docs/runbooks/";
+
+/** Something that needs the user's attention. */
+export interface Problem {
+  readonly reason: string;
+  readonly message: string;
+  /** Undefined if the message says what to do. */
+  readonly remedy: string | undefined;
+}
+
+/** The conditions that mean trouble when they have this status, the worst first. */
+const TROUBLE: readonly (readonly [ClusterConditionType, Condition["status"]])[] = [
+  ["Available", "False"],
+  ["RecoveryPossible", "True"],
+  ["Degraded", "True"],
+  ["Progressing", "False"],
+  ["SpaceLow", "True"],
+  ["BackupReady", "False"],
+  ["Paused", "True"],
+];
+/** Reasons that such a condition has while nothing is wrong, or that `backupProblems` explains. */
+const HARMLESS = new Set(["AsWanted", "Hibernated", "NotFounded", "VolumesGrowing", "NoBackupYet"]);
+
+/** Lists what is wrong with a cluster, and what to do about it. */
+export function problems(
+  cluster: EtcdCluster,
+  schedules: readonly EtcdBackupSchedule[] | undefined,
+  nowMs: number,
+): readonly Problem[] {
+  const all = [
+    ...operatorProblems(cluster),
+    ...conditionProblems(cluster),
+    ...certificateProblems(cluster, nowMs),
+    ...(schedules ? backupProblems(cluster, schedules) : []),
+    ...sizeProblems(cluster),
+  ];
+  return all.filter(({ reason }, at) => all.findIndex((problem) => problem.reason === reason) === at);
+}
+
+function operatorProblems({ metadata, status }: EtcdCluster): readonly Problem[] {
+  if (status?.observedGeneration === metadata.generation) return [];
+  const remedy = `If this lasts, check that the operator is running and watches the namespace ${metadata.namespace}.`;
+  return [{ reason: "NotObserved", message: "the operator has not seen the current spec", remedy }];
+}
+
+function conditionProblems({ metadata, status }: EtcdCluster): readonly Problem[] {
+  return TROUBLE.flatMap(([type, troubled]) => {
+    const condition = findCondition(status?.conditions, type);
+    if (condition?.status !== troubled || HARMLESS.has(condition.reason)) return [];
+    const [message = "", runbook] = condition.message.split(RUNBOOK);
+    const remedies: Readonly<Record<string, string>> = {
+      SurvivorFound: `If the other members cannot return, run "kubectl kvorum recover ${metadata.name} -n ${metadata.namespace}".`,
+      Paused: "Set spec.paused to false.",
+    };
+    const remedy = remedies[condition.reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
+    return [{ reason: condition.reason, message, remedy }];
+  });
+}
+
+function certificateProblems({ spec, status }: EtcdCluster, nowMs: number): readonly Problem[] {
+  const expiresAt = status?.tls?.expiresAt;
+  if (expiresAt === undefined || Date.parse(expiresAt) - nowMs > EXPIRY_WARNING_MS) return [];
+  const verb = Date.parse(expiresAt) > nowMs ? "expires" : "expired";
+  const remedy =
+    spec.tls?.secrets || spec.tls?.authoritySecretRef || spec.tls?.issuerRef
+      ? "Renew the certificates or the CA that spec.tls names."
+      : "The operator should have renewed it: check that it is running, and that the cluster is not paused.";
+  return [
+    { reason: "CertificateExpiring", message: `a certificate ${verb} ${relativeTime(expiresAt, nowMs)}`, remedy },
+  ];
+}
+
+function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBackupSchedule[]): readonly Problem[] {
+  const active = schedules.filter(({ spec }) => !spec.suspend);
+  if (active.length === 0) {
+    const remedy =
+      schedules.length > 0
+        ? "Set spec.suspend of the EtcdBackupSchedule to false."
+        : "Create an EtcdBackupSchedule, as in docs/operator/backup.md.";
+    return [{ reason: "NoBackupSchedule", message: `no schedule backs up ${metadata.name}`, remedy }];
+  }
+  return active.flatMap((schedule) => {
+    const ready = findCondition(schedule.status?.conditions, "Ready");
+    if (ready?.status !== "False") return [];
+    const remedy = `See "kubectl describe etcdbackupschedule ${schedule.metadata.name} -n ${metadata.namespace}".`;
+    return [{ reason: ready.reason, message: ready.message, remedy }];
+  });
+}
+
+function sizeProblems({ spec: { replicas } }: EtcdCluster): readonly Problem[] {
+  if (replicas === 0 || replicas % 2 === 1) return [];
+  const message = `${String(replicas)} members tolerate no more failures than ${String(replicas - 1)}`;
+  return [{ reason: "EvenSize", message, remedy: "Set spec.replicas to an odd number." }];
+}

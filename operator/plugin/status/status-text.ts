@@ -1,0 +1,80 @@
+import { bytesText, relativeTime, table } from "../output.ts";
+import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
+
+/** Adds a colour or a style to text, if the terminal shows it. */
+export type Paint = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
+
+const UNKNOWN = "-";
+
+/** Renders a summary as one screen. */
+export function statusText(summary: ClusterSummary, nowMs: number, paint: Paint): string {
+  const heading = ["MEMBER", "ROLE", "HEALTH", "LAG", "KEYS", "SIZE", "IN USE", "NODE"];
+  const members = summary.members.map((member) => memberRow(member, paint));
+  const problems = summary.problems.map(({ reason, message, remedy }) => {
+    return `${paint("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
+  });
+  const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
+  return [
+    table(overview(summary, nowMs, paint)),
+    members.length > 0 ? table([heading, ...members]) : "",
+    problems.length > 0 ? `${paint("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
+    warnings[0] ?? "",
+  ]
+    .filter((part) => part !== "")
+    .join("\n");
+}
+
+function overview(summary: ClusterSummary, nowMs: number, paint: Paint): readonly (readonly string[])[] {
+  const { namespace, name, ready, reason, message, replicas, members, version, etcdVersion } = summary;
+  const isExplained = summary.problems.some((problem) => problem.reason === reason);
+  const state = ready ? paint("green", "Ready") : paint("red", "Not ready");
+  const healthy = members.filter((member) => member.healthy).length;
+  return [
+    ["Cluster:", paint("bold", `${namespace}/${name}`)],
+    ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
+    ["Members:", `${String(healthy)} of ${String(replicas)} healthy, leader ${summary.leader ?? "none"}`],
+    ["Version:", version === undefined ? UNKNOWN : `${version}, compatible with etcd ${etcdVersion ?? UNKNOWN}`],
+    ["Endpoint:", summary.endpoint ?? UNKNOWN],
+    ["Space:", spaceText(summary)],
+    ["TLS:", tlsText(summary, nowMs)],
+    ["Last backup:", backupText(summary, nowMs)],
+  ];
+}
+
+function spaceText({ members, volumeSize }: ClusterSummary): string {
+  const share = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
+  const [fullest] = members.toSorted((a, b) => share(b) - share(a));
+  const volumes = `volumes of ${volumeSize ?? UNKNOWN}`;
+  if (fullest?.dbSizeBytes === undefined || fullest.quotaBytes === undefined) return volumes;
+  const used = `${bytesText(fullest.dbSizeBytes)} of a ${bytesText(fullest.quotaBytes)} quota`;
+  return `${used} (${(100 * share(fullest)).toFixed(0)}%), ${volumes}`;
+}
+
+function tlsText({ tls, authentication }: ClusterSummary, nowMs: number): string {
+  return [
+    tls?.mode ?? UNKNOWN,
+    ...(authentication === true ? ["authentication on"] : []),
+    ...(tls?.expiresAt === undefined ? [] : [`first certificate expiry ${relativeTime(tls.expiresAt, nowMs)}`]),
+    ...(tls?.renewalAt === undefined ? [] : [`renewal ${relativeTime(tls.renewalAt, nowMs)}`]),
+    ...(tls?.authorityChange === undefined ? [] : [`CA rotation: ${tls.authorityChange}`]),
+  ].join(", ");
+}
+
+function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number): string {
+  const last = lastBackup
+    ? `${lastBackup.name}, ${relativeTime(lastBackup.time, nowMs)}, revision ${String(lastBackup.revision)}`
+    : "none";
+  return nextBackupAt === undefined ? last : `${last}; next ${relativeTime(nextBackupAt, nowMs)}`;
+}
+
+function memberRow(member: MemberSummary, paint: Paint): readonly string[] {
+  const { name, role, phase, healthy, lagEntries, keys, dbSizeBytes, dbSizeInUseBytes, node } = member;
+  return [
+    name,
+    role ?? UNKNOWN,
+    healthy ? paint("green", "Healthy") : paint("red", phase === "Running" ? "Unhealthy" : phase),
+    ...[lagEntries, keys].map((count) => String(count ?? UNKNOWN)),
+    ...[dbSizeBytes, dbSizeInUseBytes].map((bytes) => (bytes === undefined ? UNKNOWN : bytesText(bytes))),
+    node ?? UNKNOWN,
+  ];
+}

@@ -1,0 +1,69 @@
+/** Further prefixes are counted together, so that memory stays bounded whatever the keys look like. */
+const PREFIXES_MAX = 10_000;
+const SLASH = 0x2f;
+
+/** The usage of one prefix. */
+export interface PrefixUsage {
+  readonly prefix: string;
+  keys: number;
+  /** The keys and their current values, without history. */
+  bytes: number;
+  /** Puts and deletions. */
+  writes: number;
+}
+
+/** Adds up keys, bytes and writes by the first `depth` path segments that follow a base prefix. */
+export class PrefixTally {
+  readonly #rows = new Map<string, PrefixUsage>();
+  readonly #baseBytes: number;
+  readonly #depth: number;
+
+  constructor(baseBytes: number, depth: number) {
+    this.#baseBytes = baseBytes;
+    this.#depth = depth;
+  }
+
+  get rows(): readonly PrefixUsage[] {
+    return [...this.#rows.values()];
+  }
+
+  addKey(key: Uint8Array, valueBytes: number): void {
+    const row = this.#rowOf(key);
+    row.keys++;
+    row.bytes += key.length + valueBytes;
+  }
+
+  addWrite(key: Uint8Array): void {
+    this.#rowOf(key).writes++;
+  }
+
+  #rowOf(key: Uint8Array): PrefixUsage {
+    const own = printable(key.subarray(0, this.#prefixEnd(key))) || "(no prefix)";
+    const prefix = this.#rows.has(own) || this.#rows.size < PREFIXES_MAX ? own : "(other)";
+    const row = this.#rows.get(prefix) ?? { prefix, keys: 0, bytes: 0, writes: 0 };
+    this.#rows.set(prefix, row);
+    return row;
+  }
+
+  /** A prefix ends with a slash, so it never includes the key's last segment. */
+  #prefixEnd(key: Uint8Array): number {
+    let end = this.#baseBytes + Number(key[this.#baseBytes] === SLASH);
+    for (let segment = 0; segment < this.#depth; segment++) {
+      const slash = key.indexOf(SLASH, end);
+      if (slash < 0) break;
+      end = slash + 1;
+    }
+    return end;
+  }
+}
+
+/** Clients choose the keys, so a control character must not reach the terminal. */
+function printable(bytes: Uint8Array): string {
+  const escaped = (text: string, encoding: BufferEncoding): string =>
+    Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const text = buffer.toString();
+  return text.includes("\uFFFD")
+    ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => escaped(byte, "latin1"))
+    : text.replaceAll(/\p{C}/gu, (character) => escaped(character, "utf8"));
+}

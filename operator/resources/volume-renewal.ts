@@ -1,0 +1,49 @@
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { ANNOTATIONS } from "../types/names.ts";
+import { quantityValue } from "../types/quantity.ts";
+import { claimSettings, wantedClaim, type ExistingClaim } from "./member-claim.ts";
+import { largestVolumeSize, renewsVolumes } from "./volume-size.ts";
+
+/** Why a claim has to be replaced, in words. Undefined if it can stay. */
+export function renewalCause(cluster: EtcdCluster, claim: ExistingClaim): string | undefined {
+  if (isRenewalRequested(claim)) return `it has the annotation ${ANNOTATIONS.renew}`;
+  if (!renewsVolumes(cluster)) return undefined;
+  const [actual, wanted] = [claimSettings(claim), wantedClaim(cluster)];
+  if (actual.generation !== wanted.generation) return "it was made for another spec.storage.generation";
+  if (isTooLarge(cluster, claim)) return `it is larger than ${largestVolumeSize(cluster)}`;
+  // An admission webhook may rewrite the class. Another claim from the same template would get the same one.
+  const isOtherClass = actual.className !== wanted.className && actual.fingerprint !== wanted.fingerprint;
+  return wanted.className !== undefined && isOtherClass ? `its StorageClass is not ${wanted.className}` : undefined;
+}
+
+/** Whether a claim requests more than the spec allows. The granted capacity does not count. */
+function isTooLarge(cluster: EtcdCluster, claim: ExistingClaim): boolean {
+  return (quantityValue(claimSettings(claim).size) ?? 0) > (quantityValue(largestVolumeSize(cluster)) ?? Infinity);
+}
+
+/** Whether a new member must not start on this claim, because it was made for settings that have changed since. */
+export function isSuperseded(cluster: EtcdCluster, claim: ExistingClaim): boolean {
+  const { fingerprint } = claimSettings(claim);
+  if (fingerprint === undefined) return renewalCause(cluster, claim) !== undefined;
+  return fingerprint !== wantedClaim(cluster).fingerprint;
+}
+
+/**
+ * Whether the StatefulSet has to be replaced, because its immutable claim template would make the wrong claims. An
+ * increased `storage.size` alone replaces nothing: the operator expands each new claim instead.
+ */
+export function isTemplateOutdated(
+  cluster: EtcdCluster,
+  template: ExistingClaim,
+  claims: readonly ExistingClaim[],
+): boolean {
+  const [actual, wanted] = [claimSettings(template), wantedClaim(cluster)];
+  if (actual.fingerprint !== wanted.fingerprint) return true;
+  const followsSize = cluster.status?.autoGrowSize !== undefined || claims.some(isRenewalRequested);
+  // The API server rewrites a quantity in its canonical form, and rounds a fraction of a byte.
+  return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(wanted.size) ?? 0)) >= 1;
+}
+
+function isRenewalRequested({ metadata }: ExistingClaim): boolean {
+  return metadata?.annotations?.[ANNOTATIONS.renew] === "true";
+}

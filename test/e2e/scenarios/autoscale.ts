@@ -1,0 +1,52 @@
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client } from "../../../server/client/client.ts";
+import { KVORUM_IMAGE } from "../../../tools/kubernetes/image.ts";
+import { TestAuthority } from "../../support/certificates.ts";
+import type { Scenario } from "../harness/scenario.ts";
+
+/** An example of the chart, for the cluster x and the image under test. */
+const example = (name) =>
+  readFileSync(`charts/kvorum/examples/${name}.yaml`, "utf8")
+    .replaceAll(/image: \S+/g, `image: ${KVORUM_IMAGE}`)
+    .replaceAll(/\bexample\b/g, "x");
+
+/** This Kubernetes has no metrics server. */
+export const autoscale: Scenario = {
+  id: "autoscaler",
+  title: "a HorizontalPodAutoscaler scales from 3 to 5 and back under writes, and the proxy example serves",
+  run: async (test) => {
+    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
+    await cluster.settled(3);
+    await test.apply(example("autoscaler"));
+    for (const size of [5, 3]) {
+      const patch = JSON.stringify({ spec: { minReplicas: size, maxReplicas: size } });
+      await test.kubectl("patch", "hpa", "x", "--type=merge", `--patch=${patch}`);
+      test.check(true, `${String(size)} members after ${await cluster.settled(size)}`);
+    }
+    test.check(cluster.observer.everMembers().size === 5, "five members ever joined");
+
+    using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-proxy-"));
+    const authority = await TestAuthority.make(folder.path, "ca");
+    const { certFile, keyFile } = await authority.issue("proxy", ["x-proxy"]);
+    await test.kubectl("create", "secret", "tls", "x-proxy-tls", `--cert=${certFile}`, `--key=${keyFile}`);
+    await test.apply(example("grpc-proxy"));
+    await test.kubectl("wait", "deployment/x-proxy", "--for=jsonpath={.spec.replicas}=2", "--timeout=100s");
+    await test.kubectl("rollout", "status", "deployment/x-proxy", "--timeout=100s");
+    const address = await test.kubectl(
+      "get",
+      "pods",
+      "--selector=app=x-proxy",
+      "--output=jsonpath={.items[0].status.podIP}",
+    );
+    const tls = { ...(await test.certificate("x-connection", "x-proxy")), ca: readFileSync(authority.caFile) };
+    const client = new Client({ endpoints: [`https://${address}:2379`], tls });
+    try {
+      const { count } = await client.kv.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });
+      test.check(count > 0n, `the proxy counts ${String(count)} keys`);
+    } finally {
+      client.close();
+    }
+  },
+};

@@ -1,0 +1,262 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Readable, Writable } from "node:stream";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { parse, stringify } from "yaml";
+import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
+import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
+import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import {
+  BUCKET,
+  etcdBackup,
+  etcdBackupSchedule,
+  etcdBackupStore,
+  etcdCluster,
+} from "../../../support/operator-objects.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+const READY = { type: "Ready", status: "True", reason: "ClusterAvailable", message: "serves" };
+const member = (name, role, raftIndex) => ({
+  name,
+  role,
+  phase: "Running",
+  healthy: true,
+  raftIndex,
+  dbSizeBytes: 2048,
+});
+const HEALTHY = {
+  observedGeneration: 1,
+  clusterID: "c1",
+  leader: "x-0",
+  highestRevision: 50,
+  tls: { mode: "Required" },
+  members: [member("x-0", "Leader", 90), member("x-1", "Follower", 83)],
+  conditions: [READY],
+};
+
+let kube, objects, kubeconfig;
+beforeEach(async () => {
+  kube = new FakeKube();
+  await kube.start();
+  objects = new StoredObjects(kube.store);
+  kubeconfig = join(tempFolder(), "config");
+  const clusters = [{ name: "c", cluster: { server: kube.url, "insecure-skip-tls-verify": true } }];
+  const contexts = [{ name: "here", context: { cluster: "c", namespace: "ns" } }];
+  writeFileSync(kubeconfig, stringify({ clusters, contexts, "current-context": "here" }));
+  vi.stubEnv("KUBECONFIG", kubeconfig);
+  vi.stubEnv("FORCE_COLOR", undefined);
+  objects.create("stores", etcdBackupStore(BUCKET));
+  create("clusters", etcdCluster({ storage: { size: "3Gi" }, service: { type: "NodePort" } }), HEALTHY);
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await kube.down();
+});
+
+function create(kind, object, status) {
+  objects.create(kind, object);
+  objects.setStatus(kind, object.metadata.name, status);
+}
+
+async function run(line, input = "") {
+  const printed = { stdout: "", stderr: "" };
+  const into = (name) => new Writable({ write: (data, _encoding, done) => done(void (printed[name] += data)) });
+  const code = await pluginMain(line.split(" "), {
+    stdin: Readable.from([input]),
+    stdout: into("stdout"),
+    stderr: into("stderr"),
+  });
+  return { code, ...printed };
+}
+
+const writes = () => kube.calls.filter(({ verb }) => !["get", "list"].includes(verb));
+
+/** Gives the next object of a kind this status, as the operator would. */
+function finishes(kind, resource, status) {
+  kube.store.onChange(({ type, object }) => {
+    if (type === "ADDED" && object.kind === kind)
+      queueMicrotask(() => objects.setStatus(resource, object.metadata.name, status));
+  });
+}
+
+function backedUp(name, completedAt, spec = {}) {
+  create("backups", etcdBackup(spec, name), {
+    phase: "Verified",
+    revision: 40,
+    clusterID: "c1",
+    startedAt: completedAt,
+    completedAt,
+  });
+}
+
+describe("kubectl's conventions", () => {
+  test.each(["-n other status x", "status x -n=other", "status -nother x", "status x --namespace other"])(
+    "%s",
+    async (line) => {
+      expect(await run(line)).toMatchObject({
+        code: 1,
+        stdout: "",
+        stderr: expect.stringContaining("in the namespace other"),
+      });
+    },
+  );
+
+  test("an unknown cluster or context is an error that lists the known ones", async () => {
+    expect((await run("status y")).stderr).toBe("error: there is no EtcdCluster y in the namespace ns: it has x\n");
+    expect((await run("status x --context there")).stderr).toContain("contexts: here");
+  });
+
+  test("KUBECONFIG may list a missing file, and the same name twice", async () => {
+    vi.stubEnv("KUBECONFIG", [`${kubeconfig}.missing`, kubeconfig, kubeconfig].join(":"));
+    expect((await run("status x")).code).toBe(0);
+  });
+});
+
+describe("status", () => {
+  test("it shows the lag, has no colour in a pipe, and reads no Secret", async () => {
+    const { stdout } = await run("status x");
+    expect(stdout).toMatch(/^x-1 +Follower +Healthy +7 +- +2 KiB/m);
+    expect(stdout).not.toContain("\u001B");
+    expect(kube.calls.map(({ resource }) => resource)).not.toContain("v1/secrets");
+  });
+
+  const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
+  const sick = { reason: "MemberUnhealthy", message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md" };
+  test.each([
+    [{}, []],
+    [{ observedGeneration: -1 }, ["NotObserved"]],
+    [{ tls: { expiresAt: inDays(31) } }, []],
+    [{ tls: { expiresAt: inDays(29) } }, ["CertificateExpiring"]],
+    [
+      {
+        conditions: [
+          { type: "Degraded", status: "True", ...sick },
+          { type: "Progressing", status: "False", ...sick },
+        ],
+      },
+      ["MemberUnhealthy"],
+    ],
+    [{ conditions: [{ type: "Available", status: "False", reason: "Hibernated", message: "" }] }, []],
+  ])("%j has the problems %j", async (status, reasons) => {
+    objects.create("schedules", etcdBackupSchedule());
+    objects.setStatus("clusters", "x", status);
+    const { problems } = JSON.parse((await run("status x -o=json")).stdout);
+    expect(problems).toEqual(
+      reasons.map((reason) => ({ reason, message: expect.any(String), remedy: expect.any(String) })),
+    );
+  });
+});
+
+describe("backup", () => {
+  test("it prefers the schedule's store, and otherwise asks", async () => {
+    objects.create("stores", etcdBackupStore(BUCKET, "t"));
+    expect((await run("backup x")).stderr).toContain("set --store to one of s, t");
+    objects.create("schedules", etcdBackupSchedule({ storeRef: { name: "t" } }));
+    expect(parse((await run("backup x --dry-run=client")).stdout).spec.storeRef).toEqual({ name: "t" });
+    expect(writes()).toEqual([]);
+  });
+
+  test("with -o, standard output has only the finished object", async () => {
+    finishes("EtcdBackup", "backups", { phase: "Verified", revision: 7 });
+    expect(parse((await run("backup x --name 123 -o yaml")).stdout)).toMatchObject({
+      metadata: { name: "123" },
+      status: { revision: 7 },
+    });
+  });
+
+  test("a failure and a timeout exit with 1, and --wait=false does not wait", async () => {
+    expect(await run("backup x --name a --wait=false")).toEqual({
+      code: 0,
+      stdout: "etcdbackup/a created\n",
+      stderr: "",
+    });
+    expect(await run("backup x --name b --timeout 1ms")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("timed out"),
+    });
+    finishes("EtcdBackup", "backups", { phase: "Failed", message: "no bucket" });
+    expect(await run("backup x")).toMatchObject({ code: 1, stderr: "error: the backup failed: no bucket\n" });
+  });
+});
+
+describe("restore", () => {
+  const specOf = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
+
+  test("it takes the newest backup that had a quorum, and the original's settings without its Service type", async () => {
+    backedUp("newer", "2026-02-01T00:00:00Z");
+    backedUp("older", "2026-01-01T00:00:00Z");
+    backedUp("survivor", "2026-03-01T00:00:00Z", { member: "x-1" });
+    const spec = await specOf("x");
+    expect(spec).toMatchObject({ clusterName: "x-restored", source: { backupRef: { name: "newer" } } });
+    expect(spec.template).toMatchObject({ storage: { size: "3Gi" }, tls: { mode: "Required" } });
+    expect(spec.template.service).toBeUndefined();
+  });
+
+  test("the final backup of a deleted cluster counts, although it names a member", async () => {
+    backedUp("older", "2026-01-01T00:00:00Z");
+    backedUp("x-final-abcd1234", "2026-02-01T00:00:00Z", { member: "x-1", fromVolume: true });
+    objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000" });
+    expect((await specOf("x")).source.backupRef.name).toBe("x-final-abcd1234");
+  });
+
+  test("a cluster that is gone is looked up in the store", async () => {
+    expect(await specOf("gone --into gone --size 40Gi")).toEqual({
+      clusterName: "gone",
+      source: { latest: { storeRef: { name: "s" }, clusterName: "gone" } },
+      template: { storage: { size: "40Gi" }, server: { quotaBackendBytes: 20 * 2 ** 30 } },
+    });
+  });
+
+  test.each([
+    ["", 0],
+    ["\n", 0],
+    ["no\n", 0],
+    ["Y\r\n", 1],
+  ])("in place, it says what is lost, and the answer %j makes %i objects", async (answer, count) => {
+    backedUp("b", "2026-01-01T00:00:00Z");
+    const { code, stderr } = await run("restore x --in-place --no-wait", answer);
+    expect(stderr).toContain("Every write after revision 40 is lost (at least 10 revisions)");
+    expect([writes().length, code]).toEqual([count, 1 - count]);
+  });
+});
+
+describe("recover", () => {
+  const message =
+    "x-2 has revision 9, term 2; later revisions would be lost. x-1 has revision 8, term 2. If the other members cannot return";
+  const lost = {
+    quorumLostAt: "2026-01-01T00:00:00Z",
+    conditions: [{ type: "RecoveryPossible", status: "True", message }],
+  };
+
+  test("it names the best survivor and the outage, and a repeat is another attempt", async () => {
+    objects.setStatus("clusters", "x", lost);
+    expect((await run("recover x -y --no-wait")).stderr).toContain(
+      "x-2 has revision 9, term 2; later revisions would be lost",
+    );
+    await run("recover x -y --no-wait --member x-1");
+    expect(writes().map(({ body }) => body.spec.recovery)).toEqual([
+      { member: "x-2", quorumLostAt: lost.quorumLostAt, storeRef: { name: "s" }, attempt: 1 },
+      { member: "x-1", quorumLostAt: lost.quorumLostAt, storeRef: { name: "s" }, attempt: 2 },
+    ]);
+  });
+
+  test("it refuses a healthy cluster, a member that is no survivor, and to go on unconfirmed", async () => {
+    expect((await run("recover x -y")).stderr).toContain("cannot recover x");
+    objects.setStatus("clusters", "x", lost);
+    expect((await run("recover x -y --member x-0")).stderr).toContain("one of x-2, x-1");
+    expect((await run("recover x")).stderr).toContain("pass --yes");
+    expect(writes()).toEqual([]);
+  });
+});
+
+test("renew annotates the named claims, and --cancel takes that back", async () => {
+  const labels = { "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
+  for (const name of ["data-x-0", "data-x-1"])
+    objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name, labels } });
+  const requests = () => objects.list("claims").map(({ metadata }) => metadata.annotations?.["kvorum.io/renew"]);
+  expect((await run("renew x x-7 -y")).stderr).toContain("x-0, x-1");
+  await run("renew x x-1 -y --no-wait");
+  expect(requests()).toEqual([undefined, "true"]);
+  await run("renew x --cancel");
+  expect(requests()).toEqual([undefined, undefined]);
+});

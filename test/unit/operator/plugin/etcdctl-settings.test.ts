@@ -1,0 +1,31 @@
+import { copyFileSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { ownMemberSettings } from "../../../../operator/cli/own-member-settings.ts";
+import { withoutFlagged } from "../../../../operator/etcd/etcdctl-settings.ts";
+import { TestAuthority } from "../../../support/certificates.ts";
+import { tempFolder } from "../../../support/temp-folder.ts";
+
+const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
+
+test("a flag replaces its variable, unless it is a value after --", () => {
+  const variables = { ETCDCTL_ENDPOINTS: "a", ETCDCTL_CERT: "b", ETCDCTL_KEY: "c" };
+  expect(withoutFlagged(variables, ["--endpoints=x", "--cert", "y", "put", "--", "--key"])).toEqual({
+    ETCDCTL_KEY: "c",
+  });
+});
+
+test.each([
+  ["my-x-1", "127.0.0.1", "https://127.0.0.1:2379"],
+  ["", "*.my-x-peers.ns.svc", "https://my-x-1.my-x-peers.ns.svc:2379"],
+])("in a pod, a certificate in %j for %s leads to %s", async (own, host, endpoint) => {
+  const folder = tempFolder();
+  expect(ownMemberSettings(POD, folder)).toEqual({});
+  const { certFile } = await (await TestAuthority.make(tempFolder(), "ca")).issue("member", [host]);
+  mkdirSync(join(folder, own), { recursive: true });
+  copyFileSync(certFile, join(folder, own, "tls.crt"));
+  expect(ownMemberSettings(POD, folder)).toMatchObject({
+    ETCDCTL_ENDPOINTS: endpoint,
+    ETCDCTL_KEY: join(folder, own, "tls.key"),
+  });
+});

@@ -1,0 +1,11 @@
+import { causes } from "./causes.ts";
+import { etcdctlBinary } from "./etcd-binaries.ts";
+
+/** `node tools/pinned-etcdctl.ts`: fetches the pinned etcdctl unless it is in the cache, and prints only its path. */
+console.log = console.error;
+try {
+  process.stdout.write(`${etcdctlBinary()}\n`);
+} catch (error) {
+  console.error(causes(error).join("\n  because: "));
+  process.exitCode = 1;
+}
