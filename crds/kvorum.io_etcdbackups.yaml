@@ -61,6 +61,34 @@ spec:
                 fromVolume:
                   type: boolean
                   description: If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.
+                fromArchive:
+                  type: object
+                  description: Builds the snapshot from the store's archive instead of taking it from the cluster, which need not exist. Without time and revision, it has the newest archived revision.
+                  properties:
+                    time:
+                      type: string
+                      format: date-time
+                      description: The moment to restore, in RFC 3339. The snapshot has no write that was made after it.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The revision to restore.
+                      minimum: 1
+                    namespace:
+                      type: string
+                      description: The namespace of the archived cluster. Defaults to this object's namespace.
+                      maxLength: 63
+                    clusterUID:
+                      type: string
+                      description: The UID of the EtcdCluster, if several have had this name.
+                      maxLength: 64
+                    clusterID:
+                      type: string
+                      description: The cluster ID in hex, if the cluster has had several.
+                      maxLength: 16
+                  x-kubernetes-validations:
+                    - rule: "!has(self.time) || !has(self.revision)"
+                      message: set fromArchive.time or fromArchive.revision, not both
                 storeRef:
                   type: object
                   required:
@@ -89,6 +117,10 @@ spec:
                   message: "fromVolume is immutable, because a backup runs only once: create another EtcdBackup"
                 - rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)"
                   message: "fromVolume requires member: set member to the name of the pod whose volume to read"
+                - rule: has(self.fromArchive) == has(oldSelf.fromArchive) && (!has(self.fromArchive) || self.fromArchive == oldSelf.fromArchive)
+                  message: "fromArchive is immutable, because a backup runs only once: create another EtcdBackup"
+                - rule: "!has(self.fromArchive) || !has(self.member)"
+                  message: "fromArchive reads the store and no member: remove member"
             status:
               type: object
               description: The observed state of the backup.

@@ -125,6 +125,26 @@ spec:
                   x-kubernetes-validations:
                     - rule: has(self.keepLast) || has(self.maxAge)
                       message: "retention requires a limit: set keepLast, maxAge or both, or omit retention to keep every backup"
+                archive:
+                  type: object
+                  description: Runs an archiver that writes every change to the store, so that you can restore any moment since a backup. The store must be a bucket, a container or a ReadWriteMany volume.
+                  properties:
+                    period:
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$') && duration(self) >= duration('1s') && duration(self) <= duration('2m')
+                          message: archive.period must be a duration from 1s to 2m
+                      description: How often the archiver uploads. If the whole cluster is lost, so are the writes of one period.
+                      default: 10s
+                    keep:
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
+                          message: must be a duration such as 100ms, 30s, 5m or 720h
+                      description: How far back the archive reaches at least, provided that the retention keeps a backup of that age.
+                      default: 168h
             status:
               type: object
               description: The observed state of the schedule.
@@ -191,6 +211,34 @@ spec:
                           - EarlierData
                           - Failed
                           - Deleting
+                archive:
+                  type: object
+                  description: What the archive holds of the cluster's current data.
+                  properties:
+                    clusterID:
+                      type: string
+                      maxLength: 4096
+                      description: The ID of the archived cluster, in hex. An in-place restore or a recovery starts another archive.
+                    recoverableFrom:
+                      type: string
+                      format: date-time
+                      description: The earliest time from which the archive has no gap. Absent until a backup starts it.
+                    time:
+                      type: string
+                      format: date-time
+                      description: The latest time that can be restored.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The latest revision that can be restored.
+                    lagSeconds:
+                      type: integer
+                      format: int64
+                      description: For how long the cluster may have had writes that are not in the store, rounded down to ten seconds.
+                    lastGap:
+                      type: string
+                      maxLength: 4096
+                      description: The revisions that were last compacted before the archiver could store them.
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.

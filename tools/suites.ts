@@ -1,6 +1,7 @@
 /** The programs that `npm run suite -- NAME [ARGS]` runs. Most explain themselves with `--help`. */
 export const SUITES = {
   alerts: "test/integration/alerts.ts",
+  archive: "test/bench/archive.ts",
   backup: "test/integration/backup.ts",
   "catch-up": "test/integration/catch-up.ts",
   chart: "test/integration/chart.ts",

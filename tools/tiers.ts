@@ -93,6 +93,8 @@ const verify: readonly Step[] = [
   { name: "promises", command: testFiles("test/integration/promises/", "test/package/releases") },
   { name: "list-times", command: suite("list-times") },
   { name: "backup", command: suite("backup") },
+  { name: "archive", command: suite("archive") },
+  { name: "archive-seeds", command: withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")) },
   { name: "object-stores", command: testFiles("test/stores/") },
   { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },

@@ -1,3 +1,5 @@
+import { readCatalogs } from "./archive/catalog.ts";
+import { chainFrom } from "./archive/coverage.ts";
 import { findLatest } from "./find-latest.ts";
 import type { StoreFlags } from "./open-store.ts";
 import { runJob, type JobEnvironment } from "./run-job.ts";
@@ -12,8 +14,14 @@ export interface BackupFindFlags extends StoreFlags {
 /** Finds the newest backup of a cluster in a store. */
 export function backupFind(flags: BackupFindFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, { log }) => {
-    const { manifest, others } = await findLatest(await open(), flags, log);
+    const store = await open();
+    const { manifest, others } = await findLatest(store, flags, log);
     const { key, sha256, revision, clusterID, clusterUID, completedAt } = manifest;
-    return { ok: true, command: "backup-find", key, sha256, revision, clusterID, clusterUID, completedAt, others };
+    // Credentials that may read only the backups are enough for a restore.
+    const catalogs = await readCatalogs(store, { ...flags, clusterUid: clusterUID }).catch(() => []);
+    const { segments = [] } = catalogs.find(({ timeline }) => timeline.clusterId === clusterID) ?? {};
+    const archivedRevision = chainFrom(segments, revision).at(-1)?.last;
+    const found = { key, sha256, revision, clusterID, clusterUID, completedAt, others };
+    return { ok: true, command: "backup-find", ...found, ...(archivedRevision !== undefined && { archivedRevision }) };
   });
 }

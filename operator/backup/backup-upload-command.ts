@@ -1,4 +1,5 @@
 import type { ClientTls } from "../etcd/snapshot-source.ts";
+import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
 import { JobError } from "./job-error.ts";
 import { uriOf, type StoreFlags } from "./open-store.ts";
@@ -13,6 +14,8 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly endpoints: readonly string[];
   /** The volume of a member that does not run, instead of endpoints. */
   readonly dataDir?: string | undefined;
+  /** The moment to rebuild from the archive, instead of endpoints. */
+  readonly fromArchive?: ArchiveTarget | undefined;
   /** Where members tell their release. */
   readonly peerPort: number;
   readonly backup: string;
@@ -36,7 +39,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       const form = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
       throw new JobError("InvalidArguments", `--key=${key}: the key of this backup must have the form ${form}`);
     }
-    if (flags.endpoints.length === 0 && flags.dataDir === undefined)
+    if (flags.endpoints.length === 0 && flags.dataDir === undefined && !flags.fromArchive)
       throw new JobError("InvalidArguments", "--endpoint: specify at least one endpoint");
     const endpoints = flags.endpoints.map((endpoint) => ({ endpoint, peerUrl: peerUrlOf(endpoint, peerPort) }));
     const manifest = await takeBackup({
@@ -44,6 +47,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       backupUid,
       endpoints,
       dataFolder: flags.dataDir,
+      fromArchive: flags.fromArchive,
       clusterId,
       isAlone,
       ...(flags.tls && { tls: flags.tls }),

@@ -3,7 +3,7 @@ import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
 import { finalBackupName } from "../types/names.ts";
 import { JobError } from "./job-error.ts";
 import type { ObjectStore } from "./object-store.ts";
-import { storedManifest } from "./stored-manifest.ts";
+import { readableManifest } from "./stored-manifest.ts";
 
 /** Other clusters of the same name that are told of; whoever has more has to look for himself. */
 const OTHERS_MAX = 5;
@@ -35,7 +35,7 @@ export async function findLatest(
   const newest = new Map<string, Manifest>();
   for await (const { key } of store.list(`${namespace}/${cluster}/`)) {
     const place = placeOfSnapshotKey(key);
-    const manifest = place && (await readable(store, key, log));
+    const manifest = place && (await readableManifest(store, key, log));
     if (!manifest || mayBeStale(manifest)) continue;
     const known = newest.get(place.clusterUid);
     if (!known || isLater(manifest, known)) newest.set(place.clusterUid, manifest);
@@ -53,16 +53,6 @@ export async function findLatest(
 function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
   const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
   return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
-}
-
-async function readable(store: ObjectStore, key: string, log: (line: string) => void): Promise<Manifest | undefined> {
-  try {
-    return await storedManifest(store, key);
-  } catch (error) {
-    if (!(error instanceof JobError) || error.code !== "Foreign") throw error;
-    log(`skipped: ${error.message}`);
-    return undefined;
-  }
 }
 
 /** Keys break ties, so that everybody finds the same. */

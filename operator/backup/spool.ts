@@ -40,3 +40,14 @@ export interface SpooledFile {
   readonly sizeBytes: number;
   readonly sha256: string;
 }
+
+/** As a member sends it: the database, then its SHA-256. */
+export async function* withTrailer(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const hash = createHash("sha256");
+  for await (const piece of pieces) {
+    hash.update(piece);
+    // Its memory is used again for the next one.
+    yield Buffer.from(piece);
+  }
+  yield hash.digest();
+}

@@ -6,6 +6,7 @@ import {
   type ClientTls,
   type SourceEndpoint,
 } from "../etcd/snapshot-source.ts";
+import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layout.ts";
 import type { HexId } from "../types/hex-id.ts";
 import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../types/manifest.ts";
@@ -31,6 +32,8 @@ export interface TakeBackupOptions {
   readonly endpoints: readonly SourceEndpoint[];
   /** The volume of a member that does not run: it is read instead of asking anybody. */
   readonly dataFolder?: string | undefined;
+  /** The moment to rebuild from the store's archive, instead of asking a member. */
+  readonly fromArchive?: ArchiveTarget | undefined;
   /** What the members must belong to: a cluster of the same name may be another one by now. */
   readonly clusterId?: HexId | undefined;
   /** Whether members are taken as they are: one that is left over has no quorum behind it. */
@@ -129,6 +132,10 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     const { volumeSnapshot } = await import("./volume-snapshot.ts");
     return volumeSnapshot(dataFolder, workFolder, world);
   }
+  if (options.fromArchive) {
+    const { rebuildSnapshot } = await import("./archive/rebuild-snapshot.ts");
+    return rebuildSnapshot({ store: options.store, keyFile, world }, options.place, options.fromArchive, workFolder);
+  }
   const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls);
   const stranger = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
   if (stranger) {
@@ -179,13 +186,14 @@ function manifestOf({ place, backupUid, key, source, checked, encryptedFor, part
     formatVersion: MANIFEST_FORMAT,
     namespace: place.namespace,
     clusterName: place.cluster,
-    clusterUID: place.clusterUid,
+    clusterUID: source.clusterUid ?? place.clusterUid,
     backupName: place.backup,
     ...(backupUid !== undefined && { backupUID: backupUid }),
     clusterID: source.clusterId,
     memberID: source.memberId,
     endpoint: source.endpoint,
     ...(source.logTrouble !== undefined && { logTrouble: source.logTrouble }),
+    ...(source.note !== undefined && { note: source.note }),
     revision: facts.revision,
     compactRevision: facts.compactRevision,
     hashKV: facts.hashKv,

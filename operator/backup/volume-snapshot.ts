@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { hexId } from "../../server/base/ids.ts";
 import { messageOf } from "../../server/base/message-of.ts";
@@ -11,7 +10,7 @@ import { checkSnapshot } from "./check-snapshot.ts";
 import { JobError } from "./job-error.ts";
 import type { JobWorld } from "./job-world.ts";
 import type { SnapshotFacts } from "./snapshot-facts.ts";
-import { spool, type SpooledFile } from "./spool.ts";
+import { spool, withTrailer, type SpooledFile } from "./spool.ts";
 
 /** It has to fit into a container's last words, with the rest of the manifest. */
 const TROUBLE_LENGTH_MAX = 300;
@@ -19,7 +18,7 @@ const TROUBLE_LENGTH_MAX = 300;
 /** A snapshot in a file that was checked, and where it came from. */
 export interface FetchedSnapshot {
   readonly source: Pick<SnapshotSource, "endpoint" | "memberId" | "clusterId" | "serverVersion" | "etcdVersion"> &
-    Pick<Manifest, "logTrouble">;
+    Pick<Manifest, "logTrouble" | "note"> & { readonly clusterUid?: string };
   readonly startedAt: Date;
   readonly spooled: SpooledFile;
   readonly facts: SnapshotFacts;
@@ -72,15 +71,4 @@ async function read(
     await spooled.file.close();
     throw error;
   }
-}
-
-/** As a member sends it: the database, then its SHA-256. */
-async function* withTrailer(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const hash = createHash("sha256");
-  for await (const piece of pieces) {
-    hash.update(piece);
-    // Its memory is used again for the next one.
-    yield Buffer.from(piece);
-  }
-  yield hash.digest();
 }

@@ -19,6 +19,11 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
   addStoreFlags(command)
     .option("--endpoint <urls>", "comma-separated client URLs of the members", "")
     .option("--data-dir <dir>", "read the volume of a stopped member instead of using --endpoint")
+    .option(
+      "--from-archive <json>",
+      "rebuild the snapshot from the archive; takes an EtcdBackup's spec.fromArchive",
+      (text) => JSON.parse(text) as unknown,
+    )
     .requiredOption("--backup <name>", "name of the EtcdBackup")
     .option("--backup-uid <uid>", "UID of the EtcdBackup, to distinguish it from an earlier one with the same name")
     .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")

@@ -49,5 +49,8 @@ export const networkPolicyKind: ResourceKind<Stored<V1NetworkPolicy>> = namespac
 export const leaseKind: ResourceKind<Stored<V1Lease>> = namespacedKind("coordination.k8s.io/v1", "Lease", "leases");
 export const eventKind: ResourceKind<Stored<EventsV1Event>> = namespacedKind("events.k8s.io/v1", "Event", "events");
 
+/** The archivers. They are not watched. */
+export const deploymentKind: ResourceKind = namespacedKind("apps/v1", "Deployment", "deployments");
+
 /** cert-manager's. It is never watched, because it may not be installed. */
 export const certificateKind: ResourceKind = namespacedKind("cert-manager.io/v1", "Certificate", "certificates");

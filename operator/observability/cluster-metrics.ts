@@ -12,6 +12,7 @@ export interface ClusterSample {
   readonly lastBackupSeconds?: number;
   /** Unix time at which the cluster's oldest backup schedule was created. */
   readonly scheduleCreatedSeconds?: number;
+  readonly archiveLagSeconds?: number;
   /** Unix time at which the first of the certificates expires if it is not renewed before. */
   readonly certificateExpirySeconds?: number;
   readonly conditions: readonly ConditionSample[];
@@ -67,6 +68,11 @@ export class ClusterMetrics {
       "kvorum_cluster_backup_schedule_created_timestamp_seconds",
       "Unix time at which the cluster's oldest EtcdBackupSchedule was created.",
       (sample) => sample.scheduleCreatedSeconds,
+    );
+    each(
+      "kvorum_cluster_archive_lag_seconds",
+      "For how long the cluster may have had writes that are not in its archive.",
+      (sample) => sample.archiveLagSeconds,
     );
     each(
       "kvorum_cluster_certificate_expiry_timestamp_seconds",

@@ -48,3 +48,14 @@ export function relativeTime(time: string, nowMs: number): string {
   const span = `${String(Math.floor(Math.abs(seconds) / size))}${unit}`;
   return seconds > 0 ? `in ${span}` : `${span} ago`;
 }
+
+/** Clients choose the keys, so a control character must not reach the terminal. */
+export function printable(bytes: Uint8Array): string {
+  const escaped = (text: string, encoding: BufferEncoding): string =>
+    Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const text = buffer.toString();
+  return text.includes("\uFFFD")
+    ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => escaped(byte, "latin1"))
+    : text.replaceAll(/\p{C}/gu, (character) => escaped(character, "utf8"));
+}

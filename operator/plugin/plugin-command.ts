@@ -11,10 +11,22 @@ import { addRestart } from "./commands/restart.ts";
 import { addRestore } from "./commands/restore.ts";
 import { addStatus } from "./commands/status.ts";
 import { addTop } from "./commands/top.ts";
+import { addUndo } from "./commands/undo.ts";
 import { ChildFailed, PluginError } from "./plugin-error.ts";
 import { Session, type ConnectionFlags, type OpenSession, type Streams } from "./session.ts";
 
-const COMMANDS = [addStatus, addEtcdctl, addBackup, addRestore, addRecover, addRestart, addRenew, addTop, addReport];
+const COMMANDS = [
+  addStatus,
+  addEtcdctl,
+  addBackup,
+  addRestore,
+  addUndo,
+  addRecover,
+  addRestart,
+  addRenew,
+  addTop,
+  addReport,
+];
 
 /** Runs `kubectl kvorum`, and returns its exit code. */
 export async function pluginMain(args: readonly string[], streams: Streams): Promise<number> {

@@ -1,3 +1,4 @@
+import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { handedOverAs } from "../types/backup-layout.ts";
 import { lifeOf } from "../types/cluster-life.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
@@ -5,7 +6,7 @@ import { peerHostSuffix, podName, type BackupJobPurpose } from "../types/names.t
 import type { StoreAccess } from "./store-access.ts";
 
 /** The program of the image that does the operator's work in pods. */
-const PROGRAM = "/kvorum/dist/bin/kvorum-operator";
+export const PROGRAM = "/kvorum/dist/bin/kvorum-operator";
 
 /** Where a member's volume is mounted. */
 export const DATA_FOLDER = "/var/lib/kvorum";
@@ -36,6 +37,8 @@ export type BackupTask =
       readonly isAlone?: boolean;
       /** The claim that is read instead of asking a member. */
       readonly claim?: string;
+      /** The moment that is rebuilt from the archive instead. */
+      readonly fromArchive?: ArchiveTarget;
     }
   /** Reads a stored snapshot to its end and compares it with its manifest. */
   | ({ readonly purpose: "verify" } & StoredSnapshot)
@@ -100,7 +103,7 @@ function taskArguments(task: BackupTask): readonly string[] {
   switch (task.purpose) {
     case "upload":
       return [
-        task.claim === undefined ? `--endpoint=${task.endpoint}` : `--data-dir=${DATA_FOLDER}`,
+        sourceArgument(task),
         `--backup=${task.backup}`,
         `--backup-uid=${task.backupUid}`,
         `--cluster-uid=${task.clusterUid}`,
@@ -112,4 +115,10 @@ function taskArguments(task: BackupTask): readonly string[] {
     case "delete":
       return task.backupUid === undefined ? [] : [`--backup-uid=${task.backupUid}`];
   }
+}
+
+function sourceArgument({ endpoint, claim, fromArchive }: Extract<BackupTask, { readonly purpose: "upload" }>): string {
+  // The kubelet would replace $(NAME) in a user's text.
+  if (fromArchive) return `--from-archive=${JSON.stringify(fromArchive).replaceAll("$", "\\u0024")}`;
+  return claim === undefined ? `--endpoint=${endpoint}` : `--data-dir=${DATA_FOLDER}`;
 }

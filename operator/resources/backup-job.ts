@@ -89,7 +89,8 @@ function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   };
 }
 
-function withCertificate(access: StoreAccess, cluster: string, purpose: CertificatePurpose): StoreAccess {
+/** Adds one of the cluster's certificates to what a pod mounts. */
+export function withCertificate(access: StoreAccess, cluster: string, purpose: CertificatePurpose): StoreAccess {
   return {
     ...access,
     volumes: [...access.volumes, certificateVolume(cluster, purpose)],

@@ -44,6 +44,12 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
   };
 }
 
+/** The backup that a schedule takes out of turn, because its archive needs one. It counts for the retention like any other. */
+export function extraBackup(schedule: EtcdBackupSchedule, timeMs: number, cause: string): RequestedBackup {
+  const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
+  return { ...backup, metadata: { ...metadata, annotations: { [ANNOTATIONS.takenFor]: cause } } };
+}
+
 /**
  * A backup of one volume of a cluster that is being deleted; undefined if its spec names no store. The final one outlives the
  * cluster. One that only serves to compare the volumes takes its snapshot along when it is deleted.

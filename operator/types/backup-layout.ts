@@ -9,6 +9,9 @@ export interface BackupPlace {
   readonly backup: string;
 }
 
+/** Takes the place of the cluster's UID for a backup from the archive, whose key is fixed before a Job finds the cluster. */
+export const FROM_ARCHIVE_FOLDER = "from-archive";
+
 const SNAPSHOT = "snapshot.db";
 const MANIFEST = "manifest.json";
 

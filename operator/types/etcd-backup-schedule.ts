@@ -1,3 +1,4 @@
+import { ARCHIVE, ARCHIVE_STATUS } from "./archive-schema.ts";
 import { CONDITIONS } from "./condition.ts";
 import { CRON_PATTERN } from "./cron.ts";
 import { DURATION, DURATION_PATTERN } from "./duration.ts";
@@ -110,6 +111,7 @@ export const ETCD_BACKUP_SCHEDULE_SPEC = {
       ],
     },
     retention: RETENTION,
+    archive: ARCHIVE,
   },
 } as const satisfies Schema;
 
@@ -157,6 +159,7 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
         },
       },
     },
+    archive: ARCHIVE_STATUS,
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -173,8 +176,8 @@ export type EtcdBackupScheduleStatus = FromSchema<typeof ETCD_BACKUP_SCHEDULE_ST
 /** A schedule of backups. */
 export type EtcdBackupSchedule = CustomResource<"EtcdBackupSchedule", EtcdBackupScheduleSpec, EtcdBackupScheduleStatus>;
 
-/** The conditions of a schedule: Ready is False while it cannot begin backups, or the last one failed. */
-export type BackupScheduleConditionType = "Ready";
+/** The conditions of a schedule: Ready is False while it cannot begin backups, or the last one failed. Archiving needs `spec.archive`. */
+export type BackupScheduleConditionType = "Ready" | "Archiving";
 
 /** The kind as the API server learns it. */
 export const ETCD_BACKUP_SCHEDULE: KindDefinition = {

@@ -1,3 +1,4 @@
+import { FROM_ARCHIVE } from "./archive-schema.ts";
 import { CONDITIONS } from "./condition.ts";
 import { AGE } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
@@ -29,6 +30,7 @@ export const ETCD_BACKUP_SPEC = {
       description:
         "If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.",
     },
+    fromArchive: FROM_ARCHIVE,
     storeRef: referenceTo("The EtcdBackupStore that stores the backup."),
     deletionPolicy: {
       type: "string",
@@ -51,6 +53,14 @@ export const ETCD_BACKUP_SPEC = {
     {
       rule: "!has(self.fromVolume) || !self.fromVolume || has(self.member)",
       message: "fromVolume requires member: set member to the name of the pod whose volume to read",
+    },
+    {
+      rule: "has(self.fromArchive) == has(oldSelf.fromArchive) && (!has(self.fromArchive) || self.fromArchive == oldSelf.fromArchive)",
+      message: "fromArchive is immutable, because a backup runs only once: create another EtcdBackup",
+    },
+    {
+      rule: "!has(self.fromArchive) || !has(self.member)",
+      message: "fromArchive reads the store and no member: remove member",
     },
   ],
 } as const satisfies Schema;

@@ -9,6 +9,8 @@ const JOB_ERRORS = {
   ReferenceNotFound: "MayPass",
   BackupNotFound: "NeedsPerson",
   BackupExists: "NeedsPerson",
+  /** The archive cannot give the time or revision that was asked for. */
+  TargetNotCovered: "NeedsPerson",
   NoHealthyMember: "MayPass",
   /** A backup that is not what was stored. */
   Damaged: "NeedsPerson",

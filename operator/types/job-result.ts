@@ -32,6 +32,8 @@ export interface FoundBackup extends Pick<
 > {
   /** UIDs of other clusters of that name that have backups in the store, too. */
   readonly others: readonly string[];
+  /** Set if the archive continues after the backup: its last revision. */
+  readonly archivedRevision?: number;
 }
 
 /** `NotSeed` and `Owned`: there was nothing to do in this pod. */

@@ -6,6 +6,9 @@ export const MANIFEST_FORMAT = 1;
 /** What `endpoint` begins with if the snapshot was read from the volume of a member that did not run. */
 export const VOLUME_SCHEME = "file://";
 
+/** The `endpoint` of a snapshot that was rebuilt from the archive. With this scheme, no release takes it for the latest backup. */
+export const ARCHIVE_ENDPOINT = `${VOLUME_SCHEME}archive`;
+
 /**
  * What is known of a backup, as JSON beside its snapshot. It is written last, after the stored snapshot was read back and
  * found intact: a backup without a manifest does not exist. What it says of the data comes from the data.
@@ -24,6 +27,8 @@ export interface Manifest {
   readonly endpoint: string;
   /** Of a volume: why the last writes of its member may be missing. */
   readonly logTrouble?: string;
+  /** Of a rebuilt snapshot: what it was made from, and what it lacks. */
+  readonly note?: string;
   readonly revision: number;
   /** -1 if the store was never compacted. */
   readonly compactRevision: number;
@@ -77,7 +82,7 @@ const TEXTS = [
   "completedAt",
   "verifiedAt",
 ] as const;
-const OPTIONAL_TEXTS = ["backupUID", "encryptedFor", "logTrouble"] as const;
+const OPTIONAL_TEXTS = ["backupUID", "encryptedFor", "logTrouble", "note"] as const;
 const COUNTERS = [
   "revision",
   "compactRevision",

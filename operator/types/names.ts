@@ -40,6 +40,9 @@ export const MEMBER_CONTAINER = "member";
 /** The component of the Jobs that fill volumes, and of their pods. */
 export const RESTORE_COMPONENT = "restore";
 
+/** The component of an archiver's Deployment and pod. */
+export const ARCHIVER_COMPONENT = "archiver";
+
 /** The container that fetches the snapshot for such a Job, before the one of the Job's own name makes the data. */
 export const FETCH_CONTAINER = "fetch";
 
@@ -88,6 +91,8 @@ export const ANNOTATIONS = {
   authorityDigest: "kvorum.io/authority-digest",
   /** On a finished EtcdBackup: its result as JSON, so that a copy of the object stays that backup. */
   snapshot: "kvorum.io/snapshot",
+  /** On an EtcdBackup that a schedule took out of turn: why its archive needed it. */
+  takenFor: "kvorum.io/taken-for",
   /** On an EtcdBackup: the time of the schedule that it was made for, as RFC 3339. */
   scheduledFor: "kvorum.io/scheduled-for",
 } as const;
@@ -270,6 +275,16 @@ export function sourceJobName(restore: string, restoreUid: string, purpose: Sour
 export function scheduledBackupName(schedule: string, timeMs: number): string {
   const digits = new Date(timeMs).toISOString().replaceAll(/\D/g, "").slice(0, 14);
   return `${schedule}-${digits}`;
+}
+
+/** Name of the Deployment of a schedule's archiver. */
+export function archiverName(schedule: string): string {
+  return `${schedule}-archiver`;
+}
+
+/** The labels that select the pods of a schedule's archiver. */
+export function archiverSelector(schedule: string): Readonly<Record<string, string>> {
+  return { [LABELS.name]: "kvorum", [LABELS.component]: ARCHIVER_COMPONENT, [LABELS.schedule]: schedule };
 }
 
 /** Name of the last backup of a cluster that is being deleted; of its own for each life of a cluster's name. */

@@ -35,6 +35,15 @@ export class ChangedKeys {
     this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
   }
 
+  /** For rows that come newest first: notes the row unless the key has one. Returns whether it did. */
+  setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
+    if (this.#size >= this.#mains.length * FILLED_MAX) this.#grow();
+    const fingerprint = fingerprintOf(key);
+    if (this.#mains[this.#slotOf(...fingerprint)] !== 0) return false;
+    this.#put(fingerprint, main, sub * 2 + Number(isTombstone));
+    return true;
+  }
+
   get(key: Uint8Array): NewestRow | undefined {
     const slot = this.#slotOf(...fingerprintOf(key));
     const main = this.#mains[slot] ?? 0;

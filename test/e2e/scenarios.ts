@@ -35,6 +35,7 @@ import {
 import { otherTools } from "./scenarios/other-tools.ts";
 import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
+import { pointInTime } from "./scenarios/point-in-time.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
@@ -111,6 +112,7 @@ export const ALL: readonly Scenario[] = [
   killedDuringBackup,
   apiServerDown,
   restoreInPlace,
+  pointInTime,
   otherTools,
   shrinkBehindService,
 ];

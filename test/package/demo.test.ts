@@ -5,6 +5,7 @@ test("an installed package runs the demo on this machine, and removes it", { tim
   const { folder } = await projectWith(await packedKvorum());
   try {
     const { stdout } = await typed("npx kvorum demo --on machine", folder);
+    expect(stdout).toContain("Wrote 5 keys.");
     expect(stdout).toContain("5 of 5 keys are equal");
     expect(stdout).toMatch(/\$ kubectl kvorum status example.*\nCluster: +kvorum-demo\/example\nStatus: +Ready/);
     const look = /^Look around:\n(.*)/m.exec(stdout)![1]!;

@@ -26,6 +26,8 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   await demo.install();
   await demo.cluster();
   await demo.write();
+  await demo.undo();
+  await demo.undo();
   await demo.scale();
   await demo.deletePod();
   await demo.backUp();
@@ -121,6 +123,16 @@ class Demo {
     });
   }
 
+  async undo(): Promise<void> {
+    say("Delete the keys by mistake, and bring them back");
+    await this.#withClient("example", async (kvorum) => {
+      const deleted = await kvorum(["del", "--prefix", "demo/", "--write-out=json"]);
+      const { header } = JSON.parse(deleted) as { readonly header: { readonly revision: number } };
+      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${String(header.revision - 1)}`, "--apply"]);
+      await kvorum(["get", "--prefix", "demo/"]);
+    });
+  }
+
   async scale(): Promise<void> {
     for (const replicas of [1, 3, 5, 3]) {
       say(`Scale to ${String(replicas)}, one member at a time`);
@@ -165,10 +177,14 @@ class Demo {
 
   async status(): Promise<void> {
     say("Look at the cluster with the kubectl plugin");
+    await this.#plugin(["status", "example"]);
+  }
+
+  async #plugin(command: readonly string[]): Promise<void> {
     const { kubectl } = this.#target;
     // kubectl finds a plugin on the PATH, and takes no flag before the plugin's name.
     const PATH = [dirname(KVORUM.path), dirname(kubectl.path), process.env["PATH"] ?? ""].join(delimiter);
-    const args = ["kvorum", "status", "example", `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
+    const args = ["kvorum", ...command, `--namespace=${this.#namespace}`, ...(kubectl.args ?? [])];
     await type({ ...kubectl, args: [] }, args, { env: { PATH } });
   }
 

@@ -161,6 +161,16 @@ groups:
           description: No backup has succeeded for {{ humanizeDuration $value }}.
           runbook_url: docs/operator/alerts.md#kvorumbackuptooold
 
+      - alert: KvorumArchiveLagging
+        expr: max by (namespace, cluster) (kvorum_cluster_archive_lag_seconds) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of EtcdCluster {{ $labels.cluster }} is behind.
+          description: Recent writes cannot be restored. The condition Archiving of the cluster's EtcdBackupSchedule names the cause.
+          runbook_url: docs/operator/point-in-time.md#when-the-archive-is-behind
+
       # A CA rotation may delay a renewal until 30 days before expiry.
       - alert: KvorumCertificateExpiresSoon
         expr: kvorum_cluster_certificate_expiry_timestamp_seconds - time() < 28 * 86400

@@ -1,7 +1,7 @@
 import { jobKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { DeletionObservation } from "../../plan/backup/backup-deletion.ts";
-import { backupSource } from "../../plan/backup/backup-source.ts";
+import { ARCHIVE_SOURCE, backupSource } from "../../plan/backup/backup-source.ts";
 import type { BackupObservation } from "../../plan/backup/backup-step.ts";
 import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source.ts";
@@ -24,15 +24,16 @@ type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
 /** Builds the observation that `backupStep` decides on, from the informer caches. */
 export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
-  const { clusterRef, member, fromVolume } = backup.spec;
+  const { clusterRef, member, fromVolume, fromArchive } = backup.spec;
   const { name } = clusterRef;
   const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
   const store = storeOf(world, backup);
   return {
     nowMs: world.clock.unixMs(),
     backup,
-    source:
-      fromVolume === true
+    source: fromArchive
+      ? ARCHIVE_SOURCE
+      : fromVolume === true
         ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
         : backupSource(name, cluster, member),
     hasStore: store !== undefined,

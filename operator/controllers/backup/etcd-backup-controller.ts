@@ -129,6 +129,7 @@ export class EtcdBackupController {
         clusterId,
         isAlone,
         ...(claim !== undefined && { claim }),
+        ...(backup.spec.fromArchive && { fromArchive: backup.spec.fromArchive }),
       } as const;
       await createBackupJob(this.#world, backup, task);
     } catch (error) {

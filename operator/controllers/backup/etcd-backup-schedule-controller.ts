@@ -3,6 +3,7 @@ import { deleteObject } from "../../kube/delete-object.ts";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, backupScheduleKind } from "../../kube/kvorum-kinds.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
+import { extraBackupCause } from "../../plan/backup/archive-status.ts";
 import {
   retentionOf,
   decideSchedule,
@@ -11,16 +12,21 @@ import {
 } from "../../plan/backup/observed-schedule.ts";
 import { beyondRetention } from "../../plan/backup/retention.ts";
 import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
-import { scheduledBackup } from "../../resources/requested-backup.ts";
+import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/requested-backup.ts";
+import { isTrue } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
+import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { observeSchedule } from "./schedule-observation.ts";
 
+/** An archiver's state causes no watch event. */
+const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
+
 /**
- * Reconciles EtcdBackupSchedules: creates an EtcdBackup when one is due, one at a time, and deletes the backups that
- * exceed the retention policy.
+ * Reconciles EtcdBackupSchedules: creates an EtcdBackup when one is due, one at a time, deletes the backups that
+ * exceed the retention policy, and runs the archiver.
  */
 export class EtcdBackupScheduleController {
   readonly #world: ControllerWorld;
@@ -36,18 +42,28 @@ export class EtcdBackupScheduleController {
     if (!schedule || schedule.metadata.deletionTimestamp !== undefined) return undefined;
     const observed = observeSchedule(this.#world, schedule);
     const decision = decideSchedule(observed);
-    if (decision.beginMs !== undefined) await this.#begin(schedule, decision.beginMs);
+    if (decision.beginMs !== undefined) await this.#begin(scheduledBackup(schedule, decision.beginMs));
+    const archiver = await reconcileArchiver(this.#world, observed);
+    const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
+    if (cause !== undefined) await this.#begin(extraBackup(schedule, observed.nowMs, cause));
     // Once more: the backup that has just been made is active.
-    const status = scheduleStatus({ ...observeSchedule(this.#world, schedule), times: observed.times }, decision);
+    const status = scheduleStatus(
+      { ...observeSchedule(this.#world, schedule), times: observed.times },
+      decision,
+      archiver,
+    );
     const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
+    const lastGap = status.archive?.lastGap;
+    if (lastGap !== undefined && lastGap !== schedule.status?.archive?.lastGap)
+      this.#emit(written, "ArchiveGap", `a compaction overtook the archiver, so the archive lacks ${lastGap}`);
     await this.#retain(written, observed);
-    return { requeueAfterMs: untilNextLookMs(observed) };
+    const pollMs = isTrue(status.conditions, "Archiving") ? ARCHIVER_POLL_MS.archiving : ARCHIVER_POLL_MS.otherwise;
+    return { requeueAfterMs: Math.min(untilNextLookMs(observed), archiver ? pollMs : Infinity) };
   }
 
-  async #begin(schedule: EtcdBackupSchedule, timeMs: number): Promise<void> {
+  async #begin(wanted: RequestedBackup): Promise<void> {
     const { client, informers } = this.#world;
-    const wanted = scheduledBackup(schedule, timeMs);
     try {
       informers.backups.remember(await client.create(backupKind, wanted));
     } catch (error) {

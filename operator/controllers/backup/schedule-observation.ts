@@ -53,10 +53,16 @@ function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
   return Number.isNaN(time) ? [] : [time];
 }
 
-/** A restore reads it until it is over. */
+/** A restore reads it until it is over. A rebuild from the archive may start from any backup of its cluster. */
 function isInUse({ informers }: ControllerWorld, backup: EtcdBackup): boolean {
   const { metadata, spec, status } = backup;
   const store = keyText({ namespace: metadata.namespace, name: spec.storeRef.name });
+  const isRebuilding = informers.backups
+    .byIndex(BY_STORE, store)
+    .some(
+      (other) => other.spec.fromArchive && other.spec.clusterRef.name === spec.clusterRef.name && !outcomeOf(other),
+    );
+  if (isRebuilding) return true;
   const byPlace = informers.restores
     .byIndex(BY_STORE, store)
     .filter((restore) => restore.status?.snapshot !== undefined && restore.status.snapshot.key === status?.key);

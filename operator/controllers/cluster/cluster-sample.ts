@@ -10,6 +10,7 @@ export function clusterSample(
 ): ClusterSample {
   const { readyReplicas = 0, voters, learners, lastBackup, tls, conditions = [], members = [] } = status ?? {};
   const created = schedules.flatMap(({ metadata }) => metadata.creationTimestamp ?? []).map((time) => Date.parse(time));
+  const lags = schedules.flatMap((schedule) => schedule.status?.archive?.lagSeconds ?? []);
   return {
     lookedAtSeconds: lookedAtMs / 1000,
     wantedMembers: spec.replicas,
@@ -18,6 +19,7 @@ export function clusterSample(
     ...(learners !== undefined && { learners }),
     ...(lastBackup && { lastBackupSeconds: Date.parse(lastBackup.time) / 1000 }),
     ...(created.length > 0 && { scheduleCreatedSeconds: Math.min(...created) / 1000 }),
+    ...(lags.length > 0 && { archiveLagSeconds: Math.max(...lags) }),
     ...(tls?.expiresAt !== undefined && { certificateExpirySeconds: Date.parse(tls.expiresAt) / 1000 }),
     conditions,
     members: members.map(({ name, role, healthy, dbSizeBytes, dbSizeInUseBytes }) => ({

@@ -30,7 +30,10 @@ export interface BackupReadiness {
  * cluster, which serves without backups.
  */
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: BackupsOfCluster): BackupReadiness {
-  const own = backups.filter(({ status }) => status?.clusterUID === undefined || status.clusterUID === clusterUid);
+  // A backup from the archive is new by its date and old by its data, and fails if its target is wrong.
+  const own = backups.filter(
+    ({ spec, status }) => !spec.fromArchive && (status?.clusterUID ?? clusterUid) === clusterUid,
+  );
   const success = newest(own.flatMap(successOf));
   const failure = newest(own.flatMap(failureOf));
   const last = laterOf(success?.lastBackup, lastBackup);

@@ -1,3 +1,4 @@
+import { FROM_ARCHIVE_FOLDER } from "../../types/backup-layout.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
@@ -19,6 +20,16 @@ export type BackupSource =
       readonly claim?: string;
     }
   | { readonly kind: "Unavailable"; readonly reason: string; readonly message: string };
+
+/** A backup from the archive needs no cluster. Its Job finds out which one the archive is of. */
+export const ARCHIVE_SOURCE: BackupSource = {
+  kind: "Ready",
+  clusterUid: FROM_ARCHIVE_FOLDER,
+  clusterId: "",
+  member: "the archive",
+  endpoints: [],
+  isAlone: false,
+};
 
 /**
  * Chooses the members to take a snapshot from: healthy followers, the most up-to-date one first, and then the leader. A

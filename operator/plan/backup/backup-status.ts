@@ -78,7 +78,7 @@ export function failedStatus(
 
 /** A backup that is stored; its Job has read it back before it said so. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
-  const { revision, sizeBytes, uri, logTrouble } = result;
+  const { revision, sizeBytes, uri, logTrouble, note } = result;
   const lack = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
   const stored = `revision ${String(revision)} (${String(sizeBytes)} bytes) is stored as ${uri}`;
   const updates: readonly Update[] = [
@@ -88,7 +88,7 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
   ];
   const part: EtcdBackupStatus = {
     phase: "Verified",
-    member: memberOf(backup, result.endpoint),
+    ...(!backup.spec.fromArchive && { member: memberOf(backup, result.endpoint) }),
     clusterID: result.clusterID,
     clusterUID: result.clusterUID,
     revision,
@@ -104,7 +104,7 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     startedAt: wholeSeconds(result.startedAt),
     completedAt: wholeSeconds(result.completedAt),
     verifiedAt: wholeSeconds(result.verifiedAt),
-    message: `${stored}; it was read back and is intact${lack}`,
+    message: `${stored}; it was read back and is intact${lack}${note === undefined ? "" : `. ${note}`}`,
   };
   return withConditions(backup, part, updates, nowMs);
 }

@@ -4,6 +4,7 @@ import {
   type BackupScheduleConditionType,
   type EtcdBackupScheduleStatus,
 } from "../../types/etcd-backup-schedule.ts";
+import { archiveStatus, type ObservedArchiver } from "./archive-status.ts";
 import type { ScheduleDecision } from "./backup-schedule.ts";
 import { clipped } from "./status-message.ts";
 import { retentionOf, type ObservedSchedule } from "./observed-schedule.ts";
@@ -15,7 +16,11 @@ type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
 const ACTIVE_MAX = 16;
 
 /** Computes the complete status of an EtcdBackupSchedule. Call it after the decision has been executed. */
-export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDecision): EtcdBackupScheduleStatus {
+export function scheduleStatus(
+  observed: ObservedSchedule,
+  decision: ScheduleDecision,
+  archiver?: ObservedArchiver,
+): EtcdBackupScheduleStatus {
   const { nowMs, schedule, times, begunMs, active, ended, backups } = observed;
   const { metadata, status } = schedule;
   const { generation = 0 } = metadata;
@@ -29,6 +34,8 @@ export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDec
   const skipped = (status?.skippedRuns ?? 0) + decision.skips.reduce((sum, { count }) => sum + count, 0);
   const ready = { type: "Ready" as const, ...readiness(observed, ended) };
   const retained = retainedOf(observed);
+  const archiving = archiver && archiveStatus(schedule, archiver, nowMs);
+  const conditions = setCondition(status?.conditions, ready, generation, nowMs);
   return {
     observedGeneration: generation,
     ...(last !== undefined && { lastScheduleTime: last }),
@@ -37,7 +44,10 @@ export function scheduleStatus(observed: ObservedSchedule, decision: ScheduleDec
     skippedRuns: skipped,
     active: active.slice(0, ACTIVE_MAX).map((name) => ({ name })),
     ...(retained.length > 0 && { retained }),
-    conditions: setCondition(status?.conditions, ready, generation, nowMs),
+    ...(archiving && { archive: archiving.archive }),
+    conditions: archiving
+      ? setCondition(conditions, archiving.condition, generation, nowMs)
+      : conditions.filter(({ type }) => type !== "Archiving"),
   };
 }
 

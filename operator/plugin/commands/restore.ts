@@ -1,15 +1,16 @@
 import { Option, type Command } from "commander";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { finalBackupName } from "../../types/names.ts";
-import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { changeCommand, makeChange, timedName, type ChangeFlags, type Write } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";
 import { NOT_SEEN, requireActive, type Progress } from "../follow.ts";
 import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
+import { parsePoint, pointText, type PointInTime } from "../point-in-time.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 
@@ -18,6 +19,7 @@ const SUFFIX = "-restored";
 
 interface Flags extends ChangeFlags {
   readonly backup?: string;
+  readonly to?: PointInTime;
   readonly store?: string;
   readonly into?: string;
   readonly inPlace?: true;
@@ -32,6 +34,14 @@ export function addRestore(program: Command, open: OpenSession): void {
     .argument("<cluster>", "the cluster that was backed up; it need not exist")
     .option("--backup <name>", "the EtcdBackup to restore (default: the newest)")
     .addOption(new Option("--store <name>", "restore the newest backup in this EtcdBackupStore").conflicts("backup"))
+    .addOption(
+      new Option(
+        "--to <point>",
+        "restore this moment from the archive: a time (RFC 3339), a duration such as 10m, a revision, or latest",
+      )
+        .argParser((text) => parsePoint(text, Date.now()))
+        .conflicts("backup"),
+    )
     .option("--into <name>", `the name of the new cluster (default: CLUSTER${SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
@@ -42,22 +52,36 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   const cluster = flags.inPlace
     ? await session.cluster(name)
     : await session.client.find(clusterKind, session.key(name));
-  const backup = await chooseBackup(session, name, flags);
-  const source = backup
-    ? { backupRef: { name: backup.metadata.name } }
-    : { latest: { storeRef: { name: await chooseStore(session, name, flags.store) }, clusterName: name } };
   const replaced = flags.inPlace && cluster;
   if (replaced) requireActive(replaced);
+  const backup = await chooseBackup(session, name, flags);
+  const { source, writes } = await sourceOf(session, name, flags, backup);
   const target = replaced
     ? { clusterName: name, inPlace: true }
     : { clusterName: await newName(session, name, flags.into), template: restoreTemplate(cluster, backup, flags.size) };
   const metadata = session.key(timedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
   await makeChange(session, flags, {
-    writes: [{ kind: restoreKind, object }],
-    ...(replaced && { loss: lossOf(replaced, backup) }),
+    writes: [...writes, { kind: restoreKind, object }],
+    ...(replaced && { loss: lossOf(replaced, flags.to ?? backup) }),
     progress: async () => restoreProgress(await session.client.get(restoreKind, metadata)),
   });
+}
+
+/** A point in time is first rebuilt as an EtcdBackup, which the EtcdRestore waits for. */
+async function sourceOf(
+  session: Session,
+  cluster: string,
+  { to: fromArchive, store }: Flags,
+  backup: EtcdBackup | undefined,
+): Promise<{ readonly source: object; readonly writes: readonly Write[] }> {
+  if (backup && !fromArchive) return { source: { backupRef: { name: backup.metadata.name } }, writes: [] };
+  const storeRef = { name: await chooseStore(session, cluster, store) };
+  if (!fromArchive) return { source: { latest: { storeRef, clusterName: cluster } }, writes: [] };
+  const metadata = session.key(timedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
+  const spec = { clusterRef: { name: cluster }, storeRef, fromArchive };
+  const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
+  return { source: { backupRef: { name: metadata.name } }, writes: [{ kind: backupKind, object }] };
 }
 
 /** Undefined if the operator has to find the newest backup in a store. */
@@ -79,6 +103,7 @@ async function chooseBackup(session: Session, cluster: string, flags: Flags): Pr
 /** A backup of one member or volume may lack acknowledged writes. The final backup of a deleted cluster does not. */
 function hasEveryWrite({ metadata, spec, status }: EtcdBackup): boolean {
   const isFinal = metadata.name === finalBackupName(spec.clusterRef.name, status?.clusterUID ?? "");
+  if (spec.fromArchive) return false;
   return spec.member === undefined || (isFinal && status?.logTrouble === undefined);
 }
 
@@ -89,8 +114,10 @@ async function newName(session: Session, original: string, into: string | undefi
   return name;
 }
 
-function lossOf({ metadata: { name }, status }: EtcdCluster, backup: EtcdBackup | undefined): string {
+function lossOf({ metadata: { name }, status }: EtcdCluster, backup: EtcdBackup | PointInTime | undefined): string {
   const outage = `${name} is unavailable during the restore.`;
+  if (backup && !("spec" in backup))
+    return `This returns ${name} to ${pointText(backup)}. Every later write is lost. ${outage}`;
   if (!backup)
     return `This replaces the data of ${name} with the store's newest backup. Every later write is lost. ${outage}`;
   const { revision = 0, startedAt = "", clusterID } = backup.status ?? {};

@@ -1,8 +1,8 @@
 import { Option, type Command } from "commander";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
-import { clientHost } from "../../types/names.ts";
 import { parseDuration, parsePositive } from "../flag-values.ts";
-import { accessCommand, clientAccess, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { accessCommand, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { etcdClient } from "../members/etcd-client.ts";
 import { bytesText, outputOption, serialized, table, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
@@ -53,14 +53,9 @@ export function addTop(program: Command, open: OpenSession): void {
 }
 
 async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Promise<readonly PrefixUsage[]> {
-  // Only this command needs gRPC.
-  const [{ Client }, { measureUsage }] = await Promise.all([
-    import("../../../server/client/client.ts"),
-    import("../top/measure-usage.ts"),
-  ]);
-  using access = await clientAccess(session, cluster, flags);
-  const tls = access.certificate && { ...access.certificate, serverName: clientHost(cluster.metadata) };
-  const client = new Client({ endpoints: access.endpoints, ...(tls && { tls }) });
+  const { measureUsage } = await import("../top/measure-usage.ts");
+  using cleanUp = new DisposableStack();
+  const client = await etcdClient(session, cluster, flags, cleanUp);
   let shownMs = performance.now();
   const onProgress = (readKeys: number, allKeys: number): void => {
     if (performance.now() - shownMs < PROGRESS_EVERY_MS) return;
@@ -78,7 +73,5 @@ async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Pr
   } catch (error) {
     const advice = loginAdvice(cluster, flags) ?? `see "kubectl kvorum status ${cluster.metadata.name}"`;
     throw new PluginError(`cannot read the keys: ${(error as Error).message}; ${advice}`, { cause: error });
-  } finally {
-    client.close();
   }
 }

@@ -1,5 +1,6 @@
 import { commandWords } from "../../resources/command-words.ts";
 import { quotaOf } from "../../resources/server-arguments.ts";
+import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/etcd-cluster-status.ts";
@@ -48,6 +49,7 @@ export interface ClusterSummary {
   readonly authentication: boolean | undefined;
   readonly lastBackup: EtcdClusterStatus["lastBackup"];
   readonly nextBackupAt: string | undefined;
+  readonly archive: ArchiveStatus | undefined;
   readonly members: readonly MemberSummary[];
   readonly problems: readonly Problem[];
   /** Why some figures come from the cluster's status instead of from the members. */
@@ -76,6 +78,7 @@ export function clusterSummary(facts: StatusFacts): ClusterSummary {
     authentication: status.auth?.enabled,
     lastBackup: status.lastBackup,
     nextBackupAt: nextBackups?.toSorted()[0],
+    archive: facts.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
     members: (status.members ?? []).map((member) => memberSummary(facts, member)),
     problems: problems(facts.cluster, facts.schedules, facts.nowMs),
     warnings: facts.scrapes.failures,

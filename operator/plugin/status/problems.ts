@@ -86,10 +86,10 @@ function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBacku
     return [{ reason: "NoBackupSchedule", message: `no schedule backs up ${metadata.name}`, remedy }];
   }
   return active.flatMap((schedule) => {
-    const ready = findCondition(schedule.status?.conditions, "Ready");
-    if (ready?.status !== "False") return [];
     const remedy = `See "kubectl describe etcdbackupschedule ${schedule.metadata.name} -n ${metadata.namespace}".`;
-    return [{ reason: ready.reason, message: ready.message, remedy }];
+    return (schedule.status?.conditions ?? [])
+      .filter(({ status, reason }) => status === "False" && !HARMLESS.has(reason))
+      .map(({ reason, message }) => ({ reason, message, remedy }));
   });
 }
 

@@ -1,3 +1,4 @@
+import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import { bytesText, relativeTime, table } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
 
@@ -38,6 +39,7 @@ function overview(summary: ClusterSummary, nowMs: number, paint: Paint): readonl
     ["Space:", spaceText(summary)],
     ["TLS:", tlsText(summary, nowMs)],
     ["Last backup:", backupText(summary, nowMs)],
+    ...(summary.archive ? [["Archive:", archiveText(summary.archive)]] : []),
   ];
 }
 
@@ -65,6 +67,11 @@ function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number)
     ? `${lastBackup.name}, ${relativeTime(lastBackup.time, nowMs)}, revision ${String(lastBackup.revision)}`
     : "none";
   return nextBackupAt === undefined ? last : `${last}; next ${relativeTime(nextBackupAt, nowMs)}`;
+}
+
+function archiveText({ recoverableFrom, time = "", revision = 0 }: ArchiveStatus): string {
+  if (recoverableFrom === undefined) return "nothing can be restored yet";
+  return `any moment from ${recoverableFrom} to ${time} (revision ${String(revision)})`;
 }
 
 function memberRow(member: MemberSummary, paint: Paint): readonly string[] {

@@ -1,3 +1,5 @@
+import { printable } from "../output.ts";
+
 /** Further prefixes are counted together, so that memory stays bounded whatever the keys look like. */
 const PREFIXES_MAX = 10_000;
 const SLASH = 0x2f;
@@ -55,15 +57,4 @@ export class PrefixTally {
     }
     return end;
   }
-}
-
-/** Clients choose the keys, so a control character must not reach the terminal. */
-function printable(bytes: Uint8Array): string {
-  const escaped = (text: string, encoding: BufferEncoding): string =>
-    Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const text = buffer.toString();
-  return text.includes("\uFFFD")
-    ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => escaped(byte, "latin1"))
-    : text.replaceAll(/\p{C}/gu, (character) => escaped(character, "utf8"));
 }

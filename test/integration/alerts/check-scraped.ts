@@ -70,7 +70,7 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
   await waitUntil("the cluster is founded", () => simulated.isFounded || undefined, PATIENCE);
   objects.create("stores", etcdBackupStore(BUCKET));
-  objects.create("schedules", etcdBackupSchedule({ immediate: true }));
+  objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {} }));
   await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, PATIENCE);
 }
 

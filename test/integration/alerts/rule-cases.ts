@@ -55,6 +55,7 @@ const OPERATOR: Series = {
   [ofCluster("last_look_timestamp_seconds")]: rising(0, 60),
   [ofCluster("last_backup_timestamp_seconds")]: always(-DAY),
   [ofCluster("backup_schedule_created_timestamp_seconds")]: always(-100 * DAY),
+  [ofCluster("archive_lag_seconds")]: always(300),
   [ofCluster("certificate_expiry_timestamp_seconds")]: always(29 * DAY),
   [reason("Degraded", "AllMembersHealthy")]: always(1),
 };
@@ -257,5 +258,10 @@ export const CASES: readonly RuleCase[] = [
     name: "the operator and a member are down",
     series: { ...without(OPERATOR), [ofPod("up", "db-0")]: always(0) },
     firing: [NOT_OBSERVED, memberDown("db-0")],
+  },
+  {
+    name: "the archive is more than five minutes behind",
+    series: { [ofCluster("archive_lag_seconds")]: always(301) },
+    firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
   },
 ];

@@ -10,6 +10,7 @@ const NEEDS_ACTION: ReadonlySet<string> = new Set([
   "ClusterRefused",
   "FailedCreate",
   "StoreNotFound",
+  "StoreNotShared",
   "StoreRefused",
   "StoreUnreachable",
   "InvalidSchedule",

@@ -7,6 +7,13 @@ import { SITUATIONS } from "./situations.ts";
 const BESIDES: Readonly<Record<string, string>> = {
   "update kvorum.io/etcdclusters/finalizers": "the objects of a cluster hold up its deletion (blockOwnerDeletion)",
   "update kvorum.io/etcdbackups/finalizers": "so do the Jobs of a backup",
+  "update kvorum.io/etcdbackupschedules/finalizers": "and the archiver of a schedule",
+  ...Object.fromEntries(
+    ["get", "create", "patch", "delete"].map((verb) => [
+      `${verb} apps/deployments`,
+      "a schedule runs an archiver (archive.test.ts)",
+    ]),
+  ),
   "update kvorum.io/etcdrestores/finalizers": "and the Job that looks for the backup of a restore",
   "update kvorum.io/etcdusers/finalizers": "and the Secret of a user",
   "get kvorum.io/etcdclusters": "a restore looks whose the EtcdCluster is that it finds in its place",

@@ -50,6 +50,8 @@ export class SimulatedMembers {
   /** Calls to members, each by its name. */
   readonly calls: string[] = [];
   readonly space = new SimulatedSpace();
+  /** What an archiver reports, if a test runs one. */
+  archiverState: object | undefined;
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
@@ -89,6 +91,7 @@ export class SimulatedMembers {
   /** What asking a pod's peer port gives. */
   readonly askPeer = async (url: string, { body }: { readonly body?: string }): Promise<PeerAnswer> => {
     const { hostname, pathname } = new URL(url);
+    if (pathname === "/state" && this.archiverState) return json(200, this.archiverState);
     const process = this.processes.get(hostname);
     this.calls.push(pathname.split("/").at(-1) ?? "");
     if (!process) throw Object.assign(new Error(`connect ECONNREFUSED ${hostname}`), { code: "ECONNREFUSED" });

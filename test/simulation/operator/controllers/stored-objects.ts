@@ -13,6 +13,7 @@ export const RESOURCES = {
   restores: "kvorum.io/v1alpha1/etcdrestores",
   users: "kvorum.io/v1alpha1/etcdusers",
   statefulSets: "apps/v1/statefulsets",
+  deployments: "apps/v1/deployments",
   jobs: "batch/v1/jobs",
   pods: "v1/pods",
   claims: "v1/persistentvolumeclaims",

@@ -1,0 +1,68 @@
+import { once } from "node:events";
+import { createServer, type Server } from "node:http";
+import { join } from "node:path";
+import { changeFeed } from "../../etcd/change-feed.ts";
+import { jobErrorOf } from "../job-error.ts";
+import { jobWorld } from "../job-world.ts";
+import { openStore, type StoreFlags } from "../open-store.ts";
+import { ArchiveStore } from "./archive-store.ts";
+import { Archiver } from "./archiver.ts";
+import type { Timeline } from "./segment-name.ts";
+
+/** What `kvorum-operator archive` is told. */
+export interface ArchiveFlags extends StoreFlags, Timeline {
+  readonly endpoint: string;
+  readonly tlsFolder?: string;
+  readonly periodMs: number;
+  readonly keepMs: number;
+  readonly port: number;
+}
+
+/** Runs an archiver until the signal. */
+export async function runArchiver(
+  flags: ArchiveFlags,
+  log: (line: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const { namespace, cluster, clusterUid, clusterId, tlsFolder: folder, periodMs, keepMs } = flags;
+  const world = jobWorld(log);
+  // The client reads the files again, so it follows renewals.
+  const tls = folder && {
+    caFile: join(folder, "ca.crt"),
+    certFile: join(folder, "tls.crt"),
+    keyFile: join(folder, "tls.key"),
+  };
+  const feed = changeFeed({ endpoints: flags.endpoint.split(","), ...(tls && { tls }) }, clusterId);
+  const store = new ArchiveStore(() => openStore(flags, world), flags.encryptionKeyFile, world);
+  const timeline = { namespace, cluster, clusterUid, clusterId };
+  const archiver = new Archiver({ timeline, feed, store, periodMs, keepMs, log });
+  const server = stateServer(archiver).listen(flags.port);
+  await once(server, "listening");
+  try {
+    await archiver.run(signal);
+  } finally {
+    server.close().closeAllConnections();
+    feed.close();
+    store.close();
+  }
+}
+
+/** The port asks for no login, so it reports only revisions and times. It reads the store for one request at a time. */
+function stateServer(archiver: Archiver): Server {
+  let isBusy = false;
+  return createServer((request, response) => {
+    const reply = (status: number, body: object): void => void response.writeHead(status).end(JSON.stringify(body));
+    const timeMs = /^\/revision\/(\d{1,13})$/.exec(request.url ?? "")?.[1];
+    if (request.url === "/state") return reply(200, archiver.state());
+    if (timeMs === undefined) return reply(request.url === "/livez" ? 200 : 404, {});
+    if (isBusy) return reply(429, { message: "the archiver is answering another request: try again" });
+    isBusy = true;
+    void archiver
+      .revisionAt(Number(timeMs))
+      .then(
+        (revision) => reply(200, { revision }),
+        (error: unknown) => reply(422, { message: jobErrorOf(error).message }),
+      )
+      .finally(() => (isBusy = false));
+  });
+}

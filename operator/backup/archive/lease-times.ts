@@ -1,0 +1,43 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ChangeFeed } from "../../etcd/change-feed.ts";
+
+const REQUESTS_MAX = 16;
+/** A segment waits this long for the last answers. A lease without one gets a default time when it is restored. */
+const PATIENCE_MS = 2000;
+
+/** The granted times of the leases of one segment. It asks as soon as a write names a lease, because the lease may expire soon. */
+export class LeaseTimes {
+  readonly #feed: Pick<ChangeFeed, "leaseSeconds">;
+  readonly #seconds = new Map<bigint, number>();
+  readonly #waiting = new Set<bigint>();
+  readonly #workers = new Set<Promise<void>>();
+
+  constructor(feed: Pick<ChangeFeed, "leaseSeconds">) {
+    this.#feed = feed;
+  }
+
+  ask(id: bigint): void {
+    if (this.#seconds.has(id)) return;
+    this.#seconds.set(id, 0);
+    this.#waiting.add(id);
+    if (this.#workers.size >= REQUESTS_MAX) return;
+    const worker: Promise<void> = this.#work().finally(() => this.#workers.delete(worker));
+    this.#workers.add(worker);
+  }
+
+  /** The times that are known, by ID. */
+  async finish(): Promise<Record<string, number>> {
+    await Promise.race([Promise.all(this.#workers), sleep(PATIENCE_MS, undefined, { ref: false })]);
+    this.#waiting.clear();
+    return Object.fromEntries(
+      [...this.#seconds].flatMap(([id, seconds]) => (seconds > 0 ? [[String(id), seconds]] : [])),
+    );
+  }
+
+  async #work(): Promise<void> {
+    for (const id of this.#waiting) {
+      this.#waiting.delete(id);
+      this.#seconds.set(id, await this.#feed.leaseSeconds(id).catch(() => 0));
+    }
+  }
+}

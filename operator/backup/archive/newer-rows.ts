@@ -1,0 +1,96 @@
+import { encodeRevision } from "../../../server/backend/revision.ts";
+import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
+import type { DiskFile } from "../../../server/ports/disk.ts";
+import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
+import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { JobError } from "../job-error.ts";
+import { chainFrom } from "./coverage.ts";
+import { damagedSegment, type Point } from "./resolve-target.ts";
+import type { Segment } from "./segment-format.ts";
+import type { StoredSegment } from "./segment-name.ts";
+import { readSegment, type SegmentStore } from "./segment-store.ts";
+
+const SEGMENTS_IN_FLIGHT = 3;
+/** A kept row on disk: the lengths of its key and its record, and then both. */
+const LENGTHS_BYTES = 5;
+
+/**
+ * The rows after a base backup that are still current at a target revision. The segments are read newest first, so the first
+ * row of a key is the one that stays. Only those rows go to disk, and memory holds one fingerprint for each changed key.
+ */
+export class NewerRows {
+  /** The granted seconds of the leases that the kept rows name. */
+  readonly leases = new Map<bigint, number>();
+  /** The revision of the users and roles at the target. */
+  authRevision: number | undefined;
+  readonly #file: DiskFile;
+  readonly #changed: ChangedKeys;
+  /** Where each segment's rows are in the file, newest first. */
+  readonly #chunks: { readonly position: number; readonly length: number }[] = [];
+  #position = 0;
+
+  constructor(file: DiskFile, changed: ChangedKeys) {
+    this.#file = file;
+    this.#changed = changed;
+  }
+
+  /** Reads the segments from `baseRevision` to the target. If any is damaged, the error names the earliest. */
+  async read(from: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
+    const chain = chainFrom(catalog.segments, baseRevision, revision);
+    const fetch = (segment: StoredSegment): Promise<Segment | Error> =>
+      readSegment(from, segment).catch((error: unknown) => error as Error);
+    const ahead = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetch);
+    let damage: JobError | undefined;
+    for (const [at, stored] of [...chain.entries()].toReversed()) {
+      const segment = await ahead.pop();
+      const upcoming = chain[at - SEGMENTS_IN_FLIGHT];
+      if (upcoming) ahead.unshift(fetch(upcoming));
+      if (segment instanceof JobError && segment.code === "Damaged") damage = damagedSegment(catalog, stored, segment);
+      else if (segment instanceof Error) throw segment;
+      else if (segment) await this.#keep(segment, chain[at - 1]?.last ?? baseRevision, revision);
+    }
+    if (damage) throw damage;
+  }
+
+  /** The kept rows in the order of their revisions. */
+  async *slices(): AsyncGenerator<readonly SnapshotRow[]> {
+    for (const { position, length } of this.#chunks.toReversed()) {
+      const read = await this.#file.read(position, length);
+      const bytes = Buffer.from(read.buffer, read.byteOffset, read.length);
+      const rows: SnapshotRow[] = [];
+      for (let at = 0; at < length;) {
+        const recordAt = at + LENGTHS_BYTES + bytes.readUInt8(at);
+        const end = recordAt + bytes.readUInt32BE(at + 1);
+        rows.push({
+          bucket: "key",
+          key: bytes.subarray(at + LENGTHS_BYTES, recordAt),
+          value: bytes.subarray(recordAt, end),
+        });
+        at = end;
+      }
+      yield rows;
+    }
+  }
+
+  async #keep({ header, rows }: Segment, after: number, target: number): Promise<void> {
+    this.authRevision ??= header.authRevision;
+    const kept: Uint8Array[] = [];
+    for (const row of [...rows()].toReversed()) {
+      const { main, sub, isTombstone, record } = row;
+      if (main <= after || main > target) continue;
+      const { key, lease } = decodeRecord(record);
+      if (!this.#changed.setIfAbsent(key, row)) continue;
+      // A compaction keeps the deletions of its own revision, for watchers that start there.
+      if (isTombstone && main < target) continue;
+      if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, header.leases[String(lease)] ?? 0);
+      const name = encodeRevision(main, sub, isTombstone);
+      const lengths = Buffer.allocUnsafe(LENGTHS_BYTES);
+      lengths.writeUInt32BE(record.length, lengths.writeUInt8(name.length));
+      kept.push(record, name, lengths);
+    }
+    const chunk = Buffer.concat(kept.toReversed());
+    await this.#file.write([chunk], this.#position);
+    this.#chunks.push({ position: this.#position, length: chunk.length });
+    this.#position += chunk.length;
+  }
+}

@@ -1,0 +1,103 @@
+import { encodeRecord, encodeTombstone } from "../../../server/mvcc/record-codec.ts";
+import type { KeyChange } from "../../etcd/change-feed.ts";
+import { encodeRows, type Mark, type SegmentRow } from "./segment-format.ts";
+
+/** More than a day of marks. Beyond it, the times of further writes are not noted. */
+const MARKS_MAX = 100_000;
+
+/** The content of a segment that takes no more rows. */
+export interface SealedSegment {
+  readonly first: number;
+  readonly last: number;
+  readonly rows: readonly Uint8Array[];
+  readonly marks: readonly Mark[];
+}
+
+/** Gathers the rows and marks of the next segment. It holds only whole revisions, without a hole. */
+export class OpenSegment {
+  /** The last revision that is here or in an earlier segment. */
+  last: number;
+  bytes = 0;
+  #first: number;
+  #rows: Uint8Array[] = [];
+  #marks: Mark[] = [];
+  /** The pieces of a response that has not arrived in full. */
+  #partial: Uint8Array[] = [];
+  #position: { readonly main: number; readonly sub: number };
+
+  constructor(revision: number) {
+    this.last = revision;
+    this.#first = revision + 1;
+    this.#position = { main: revision, sub: 0 };
+  }
+
+  get hasRows(): boolean {
+    return this.last >= this.#first;
+  }
+
+  /** Whether a response has arrived only in part. */
+  get isIncomplete(): boolean {
+    return this.#partial.length > 0;
+  }
+
+  /** The time of the latest mark that `seal` would include. */
+  get markedMs(): number | undefined {
+    return this.#marks.findLast(([, revision]) => revision <= this.last)?.[0];
+  }
+
+  /** Returns false, and adds nothing, if a revision is missing before or among the changes. */
+  add(changes: readonly KeyChange[], isWhole: boolean): boolean {
+    const rows: SegmentRow[] = [];
+    let { main, sub } = this.#position;
+    for (const change of changes) {
+      const { modRevision, isDeletion, key, value } = change;
+      if (modRevision <= this.last || modRevision > main + 1) return false;
+      [main, sub] = [modRevision, modRevision === main ? sub + 1 : 0];
+      rows.push({
+        main,
+        sub,
+        isTombstone: isDeletion,
+        record: isDeletion ? encodeTombstone(key) : encodeRecord(key, value, change),
+      });
+    }
+    this.#position = { main, sub };
+    if (rows.length > 0) this.#partial.push(encodeRows(rows));
+    if (!isWhole) return true;
+    for (const piece of this.#partial.splice(0)) {
+      this.#rows.push(piece);
+      this.bytes += piece.length;
+    }
+    this.last = main;
+    return true;
+  }
+
+  /** Forgets an incomplete response, because the next watch delivers it again. */
+  dropPartial(): void {
+    this.#partial = [];
+    this.#position = { main: this.last, sub: 0 };
+  }
+
+  /** Of several marks with one revision, the first and the last say all. */
+  mark(mark: Mark): void {
+    if (this.#marks.at(-2)?.[1] === mark[1]) this.#marks.pop();
+    if (this.#marks.length < MARKS_MAX) this.#marks.push(mark);
+  }
+
+  /** Ends this segment and begins the next. Marks of revisions that have not arrived stay for later. */
+  seal(): SealedSegment {
+    const { last } = this;
+    const marks = this.#marks.filter(([, revision]) => revision <= last);
+    const sealed = { first: this.#first, last, rows: this.#rows, marks };
+    // Each segment begins with the last mark of the one before, so none is without a time.
+    this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
+    [this.#first, this.#rows, this.bytes] = [last + 1, [], 0];
+    return sealed;
+  }
+
+  /** Continues after a gap. Call `seal` first. */
+  skipTo(revision: number): void {
+    [this.last, this.#first] = [revision, revision + 1];
+    this.#marks = this.#marks.filter((mark) => mark[1] >= revision);
+    this.dropPartial();
+  }
+}

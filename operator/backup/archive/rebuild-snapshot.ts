@@ -1,0 +1,87 @@
+import { join } from "node:path";
+import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
+import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
+import type { ArchiveTarget } from "../../types/archive-schema.ts";
+import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/manifest.ts";
+import { fetchStored } from "../fetch-stored.ts";
+import { JobError } from "../job-error.ts";
+import { requireRoom } from "../require-room.ts";
+import { snapshotFacts } from "../snapshot-facts.ts";
+import { spool, withTrailer, type SpooledFile } from "../spool.ts";
+import type { FetchedSnapshot } from "../volume-snapshot.ts";
+import { readCatalogs, type Catalog } from "./catalog.ts";
+import { authRevisionOf, mergedDatabase } from "./merged-database.ts";
+import { NewerRows } from "./newer-rows.ts";
+import { resolveTarget, type Point } from "./resolve-target.ts";
+import type { ArchivedCluster } from "./segment-name.ts";
+import type { SegmentStore } from "./segment-store.ts";
+
+/** Builds the snapshot of a moment from the newest backup before it and the archive's segments. */
+export async function rebuildSnapshot(
+  from: SegmentStore,
+  cluster: ArchivedCluster,
+  target: ArchiveTarget,
+  workFolder: string,
+): Promise<FetchedSnapshot> {
+  const { disk, log, now } = from.world;
+  const startedAt = now();
+  const { base, ...point } = await resolveTarget(from, await catalogsOf(from, cluster, target), target);
+  log(`rebuilding revision ${String(point.revision)} from ${base.key}, which has revision ${String(base.revision)}`);
+  await requireRoom(from.world, workFolder, 2 * base.sizeBytes, "for the backup and the rebuilt snapshot");
+  const [basePath, rowsPath] = [join(workFolder, "base.db"), join(workFolder, "rows")];
+  try {
+    const { spooled, haveUsersChanged } = await merge(from, point, base, { basePath, rowsPath, workFolder });
+    const facts = await snapshotFacts(spooled.file);
+    const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
+    const users = haveUsersChanged
+      ? ". Users or roles changed after that backup, and the snapshot has the earlier ones"
+      : "";
+    const note = `It was rebuilt from the backup ${base.backupName} and the archive${users}`;
+    const source = { endpoint: ARCHIVE_ENDPOINT, memberId, clusterId, clusterUid, serverVersion, etcdVersion, note };
+    return { source, startedAt, spooled, facts };
+  } finally {
+    await Promise.all([disk.remove(basePath), disk.remove(rowsPath)]);
+  }
+}
+
+async function catalogsOf(
+  { store }: SegmentStore,
+  own: ArchivedCluster,
+  target: ArchiveTarget,
+): Promise<readonly Catalog[]> {
+  const { namespace = own.namespace, clusterUID: clusterUid, clusterID } = target;
+  const all = await readCatalogs(store, { namespace, cluster: own.cluster, clusterUid });
+  const catalogs = all.filter(({ timeline }) => timeline.clusterId === (clusterID ?? timeline.clusterId));
+  if (catalogs.length > 0) return catalogs;
+  const advice = "check the store and spec.fromArchive, and that an EtcdBackupSchedule had spec.archive";
+  throw new JobError("BackupNotFound", `${store.description} has no archive of ${namespace}/${own.cluster}: ${advice}`);
+}
+
+async function merge(
+  from: SegmentStore,
+  point: Point,
+  { key, sizeBytes, sha256, encryptedFor, revision: baseRevision }: Manifest,
+  { basePath, rowsPath, workFolder }: Readonly<Record<"basePath" | "rowsPath" | "workFolder", string>>,
+): Promise<{ readonly spooled: SpooledFile; readonly haveUsersChanged: boolean }> {
+  const { disk, log } = from.world;
+  await using files = new AsyncDisposableStack();
+  await disk.remove(rowsPath);
+  const changed = new ChangedKeys();
+  const newer = new NewerRows(
+    files.adopt(await disk.open(rowsPath, "create"), (file) => file.close()),
+    changed,
+  );
+  await newer.read(from, point, baseRevision);
+  log(`the archive changes ${String(changed.size)} keys; fetching the backup`);
+  await fetchStored({
+    ...from,
+    object: { key, size: sizeBytes },
+    path: basePath,
+    expected: { name: key, sha256, encryptedFor },
+  });
+  const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
+  log("merging the backup and the archive");
+  const pieces = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
+  const haveUsersChanged = (newer.authRevision ?? 0) > (await authRevisionOf(base));
+  return { spooled: await spool(disk, join(workFolder, "snapshot.db"), withTrailer(pieces)), haveUsersChanged };
+}

@@ -1,0 +1,141 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../../server/base/message-of.ts";
+import type { ChangeFeed } from "../../etcd/change-feed.ts";
+import { LeaseTimes } from "./lease-times.ts";
+import { OpenSegment } from "./open-segment.ts";
+import { encodeSegment, type Mark } from "./segment-format.ts";
+import type { Uploader } from "./uploader.ts";
+
+const SEGMENT_BYTES = 8 * 2 ** 20;
+const MARK_EVERY_MS = 1000;
+const AUTH_EVERY_MS = 60_000;
+/** An idle cluster gets a segment with marks alone this often. */
+const IDLE_PERIOD_MS = 300_000;
+const RETRY_MS = 500;
+
+export interface RecorderOptions {
+  readonly feed: ChangeFeed;
+  readonly uploader: Uploader;
+  readonly clusterId: string;
+  readonly periodMs: number;
+  readonly log: (line: string) => void;
+}
+
+/** Watches a cluster, and cuts its changes into segments. It only reads, so nothing here can hold the cluster up. */
+export class Recorder {
+  /** Why the cluster cannot be read. */
+  problem: string | undefined;
+  lastGap: string | undefined;
+  /** The latest read of the cluster's revision. */
+  latest: Mark | undefined;
+  /** When a change of users or roles was last noticed. */
+  usersChangedMs = 0;
+  readonly #options: RecorderOptions;
+  readonly #open: OpenSegment;
+  #leases: LeaseTimes;
+  #authRevision: number | undefined;
+  /** The first segment is stored at once, so that the archive has a beginning. */
+  #sealedMs = -Infinity;
+  /** Whether the last segment has a mark of its last revision. */
+  #isLastMarked = false;
+
+  /** Starts after `revision`. */
+  constructor(options: RecorderOptions, revision: number) {
+    this.#options = options;
+    this.#open = new OpenSegment(revision);
+    this.#leases = new LeaseTimes(options.feed);
+  }
+
+  /** Runs until the signal, and then hands over what is left. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { periodMs } = this.#options;
+    await Promise.all([
+      this.#repeat(signal, RETRY_MS, () => this.#watch(signal)),
+      this.#repeat(signal, MARK_EVERY_MS, () => this.#mark()),
+      this.#repeat(signal, AUTH_EVERY_MS, () => this.#readAuth()),
+      this.#repeat(signal, periodMs, () => this.#sealIfDue()),
+    ]);
+    this.#open.dropPartial();
+    this.#seal();
+  }
+
+  async #repeat(signal: AbortSignal, pauseMs: number, work: () => Promise<void> | void): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await work();
+      } catch (error) {
+        const problem = messageOf(error);
+        if (problem !== this.problem && !signal.aborted) this.#options.log(`cannot read the cluster: ${problem}`);
+        this.problem = problem;
+      }
+      await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  /** While too much waits for the store, there is no watch. The next one continues from the cluster's history. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { feed, uploader } = this.#options;
+    if (uploader.isFull) return;
+    try {
+      for await (const item of feed.watch(this.#open.last + 1, signal)) {
+        if (item.kind === "Compacted" || !this.#open.add(item.changes, item.isWhole)) return await this.#skipGap();
+        for (const { lease } of item.changes) if (lease !== 0n) this.#leases.ask(lease);
+        if (this.#open.bytes >= SEGMENT_BYTES) this.#seal();
+        if (item.isWhole && uploader.isFull) return;
+      }
+    } finally {
+      this.#open.dropPartial();
+    }
+  }
+
+  async #skipGap(): Promise<void> {
+    const revision = await this.#options.feed.revision();
+    this.#open.dropPartial();
+    if (this.#open.hasRows) this.#seal();
+    this.lastGap = `revisions ${String(this.#open.last + 1)} to ${String(revision)}, noticed at ${new Date().toISOString()}`;
+    this.#options.log(`a compaction overtook the archiver, so the archive lacks ${this.lastGap}`);
+    this.#open.skipTo(revision);
+    this.#open.mark([Date.now(), revision]);
+    this.#seal();
+  }
+
+  /** The time is taken after the response, so a mark includes no write that was made after its time. */
+  async #mark(): Promise<void> {
+    const revision = await this.#options.feed.revision();
+    this.latest = [Date.now(), revision];
+    this.#open.mark(this.latest);
+    this.problem = undefined;
+    if (this.#sealedMs === -Infinity) this.#sealIfDue();
+  }
+
+  async #readAuth(): Promise<void> {
+    const revision = await this.#options.feed.authRevision();
+    if (revision !== (this.#authRevision ?? revision)) this.usersChangedMs = Date.now();
+    this.#authRevision = revision;
+  }
+
+  /** A last segment after the writes have ended has the mark that gives them a time. */
+  #sealIfDue(): void {
+    const { uploader } = this.#options;
+    const isIdleDue = performance.now() - this.#sealedMs >= IDLE_PERIOD_MS || !this.#isLastMarked;
+    if (this.#open.hasRows || (isIdleDue && this.#open.markedMs !== undefined && uploader.isEmpty)) this.#seal();
+  }
+
+  #seal(): void {
+    if (this.#open.isIncomplete) return;
+    const { feed, uploader, clusterId: clusterID } = this.#options;
+    const { first, last, rows, marks } = this.#open.seal();
+    if (rows.length === 0 && marks.length === 0) return;
+    const [leases, authRevision = 0] = [this.#leases.finish(), this.#authRevision];
+    this.#leases = new LeaseTimes(feed);
+    this.#sealedMs = performance.now();
+    this.#isLastMarked = marks.at(-1)?.[1] === last;
+    uploader.add({
+      span: { first, last, timeMs: marks.at(-1)?.[0] ?? 0 },
+      rawBytes: rows.reduce((sum, { length }) => sum + length, 0),
+      bytes: leases.then((times) =>
+        encodeSegment({ clusterID, first, last, marks, leases: times, authRevision }, rows),
+      ),
+    });
+  }
+}

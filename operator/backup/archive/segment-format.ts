@@ -1,0 +1,85 @@
+import { hash } from "node:crypto";
+import { promisify } from "node:util";
+import { zstdCompress, zstdDecompress } from "node:zlib";
+import type { RevisionKey } from "../../../server/backend/revision.ts";
+import { JobError } from "../job-error.ts";
+
+/** The format that this release writes. docs/internals/archive.md describes it. */
+export const SEGMENT_FORMAT = 1;
+
+const MAGIC = Buffer.from("KVORUMSG");
+const DIGEST_AT = MAGIC.length + 1;
+const BODY_AT = DIGEST_AT + 32;
+const ROW_HEAD_BYTES = 5;
+const [IS_TOMBSTONE, STARTS_REVISION] = [1, 2];
+
+/** At this time, the cluster had at least this revision, and had it at most an instant before. */
+export type Mark = readonly [timeMs: number, revision: number];
+
+/** What a segment says besides its rows. */
+export interface SegmentHeader {
+  readonly clusterID: string;
+  readonly first: number;
+  readonly last: number;
+  readonly marks: readonly Mark[];
+  /** The granted seconds of each lease that a row names, by its ID in decimal. */
+  readonly leases: Readonly<Record<string, number>>;
+  /** The revision of the users and roles, when it was last read. */
+  readonly authRevision: number;
+}
+
+/** A row of etcd's bucket `key`. */
+export interface SegmentRow extends RevisionKey {
+  readonly record: Uint8Array;
+}
+
+export interface Segment {
+  readonly header: SegmentHeader;
+  readonly rows: () => Generator<SegmentRow>;
+}
+
+/** Encodes rows in the order of their revisions, which have no holes. */
+export function encodeRows(rows: readonly SegmentRow[]): Buffer {
+  const bytes = Buffer.allocUnsafe(rows.reduce((sum, { record }) => sum + ROW_HEAD_BYTES + record.length, 0));
+  let at = 0;
+  for (const { sub, isTombstone, record } of rows) {
+    bytes[at] = (isTombstone ? IS_TOMBSTONE : 0) | (sub === 0 ? STARTS_REVISION : 0);
+    bytes.writeUInt32BE(record.length, at + 1);
+    bytes.set(record, at + ROW_HEAD_BYTES);
+    at += ROW_HEAD_BYTES + record.length;
+  }
+  return bytes;
+}
+
+/** A segment's bytes before encryption. `rows` are results of `encodeRows`. */
+export async function encodeSegment(header: SegmentHeader, rows: readonly Uint8Array[]): Promise<Buffer> {
+  const body = await promisify(zstdCompress)(Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...rows]));
+  return Buffer.concat([MAGIC, Uint8Array.of(SEGMENT_FORMAT), hash("sha256", body, "buffer"), body]);
+}
+
+/** Checks and decodes a segment. Throws a JobError that says what is wrong with it. */
+export async function decodeSegment(stored: Uint8Array): Promise<Segment> {
+  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  if (bytes.length < BODY_AT || !MAGIC.equals(bytes.subarray(0, MAGIC.length)))
+    throw new JobError("Damaged", "it does not begin as a segment does");
+  const format = bytes.readUInt8(MAGIC.length);
+  if (format !== SEGMENT_FORMAT)
+    throw new JobError("Damaged", `it has format ${String(format)}, which only a newer release can have written`);
+  if (!hash("sha256", bytes.subarray(BODY_AT), "buffer").equals(bytes.subarray(DIGEST_AT, BODY_AT)))
+    throw new JobError("Damaged", "its checksum does not match");
+  const body = await promisify(zstdDecompress)(bytes.subarray(BODY_AT));
+  const end = body.indexOf("\n");
+  const header = JSON.parse(body.toString("utf8", 0, end)) as SegmentHeader;
+  return { header, rows: () => rowsOf(body.subarray(end + 1), header.first) };
+}
+
+function* rowsOf(bytes: Buffer, first: number): Generator<SegmentRow> {
+  let [main, sub] = [first - 1, 0];
+  for (let at = 0; at < bytes.length;) {
+    const flags = bytes.readUInt8(at);
+    const end = at + ROW_HEAD_BYTES + bytes.readUInt32BE(at + 1);
+    [main, sub] = flags & STARTS_REVISION ? [main + 1, 0] : [main, sub + 1];
+    yield { main, sub, isTombstone: (flags & IS_TOMBSTONE) !== 0, record: bytes.subarray(at + ROW_HEAD_BYTES, end) };
+    at = end;
+  }
+}

@@ -1,0 +1,55 @@
+import { Decrypter, Encrypter } from "age-encryption";
+import { encryptionKeys } from "../encryption-keys.ts";
+import { JobError } from "../job-error.ts";
+import type { JobWorld } from "../job-world.ts";
+import { sourceOf, type ObjectStore } from "../object-store.ts";
+import { decodeSegment, type Segment } from "./segment-format.ts";
+import type { StoredSegment } from "./segment-name.ts";
+
+const AGE_OPENING = "age-encryption.org/";
+
+/** Where segments are kept, and the file with the keys that encrypt them. */
+export interface SegmentStore {
+  readonly store: ObjectStore;
+  readonly keyFile: string | undefined;
+  readonly world: JobWorld;
+}
+
+/** Stores an encoded segment, and returns its stored size. It reads the keys each time, because they may be rotated. */
+export async function putSegment(
+  { store, keyFile, world }: SegmentStore,
+  key: string,
+  bytes: Uint8Array,
+): Promise<number> {
+  let stored = bytes;
+  if (keyFile !== undefined) {
+    const encrypter = new Encrypter();
+    encrypter.addRecipient((await encryptionKeys(world, keyFile)).recipient);
+    stored = await encrypter.encrypt(bytes);
+  }
+  await store.put(key, sourceOf(stored));
+  return stored.length;
+}
+
+/** Fetches a segment and checks it against its name. A damaged one is a JobError with the code Damaged. */
+export async function readSegment(from: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
+  const stored = size === 0 ? new Uint8Array() : await from.store.read(key, 0, size);
+  const isEncrypted = new TextDecoder().decode(stored.subarray(0, AGE_OPENING.length)) === AGE_OPENING;
+  const segment = await decodeSegment(isEncrypted ? await decrypt(from, key, stored) : stored);
+  const { header } = segment;
+  if (header.first === first && header.last === last && key.includes(`/${header.clusterID}/`)) return segment;
+  throw new JobError("Damaged", "its content does not match its name");
+}
+
+async function decrypt({ keyFile, world }: SegmentStore, key: string, stored: Uint8Array): Promise<Uint8Array> {
+  const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
+  const missing = new JobError("KeyNotFound", `none of the store's keys can decrypt ${key}: ${advice}`);
+  if (keyFile === undefined) throw missing;
+  const decrypter = new Decrypter();
+  for (const identity of (await encryptionKeys(world, keyFile)).identities) decrypter.addIdentity(identity);
+  return decrypter.decrypt(stored).catch((error: unknown) => {
+    const { message } = error as Error;
+    if (message.startsWith("no identity matched")) throw missing;
+    throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
+  });
+}

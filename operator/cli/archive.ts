@@ -1,0 +1,36 @@
+import { InvalidArgumentError, type Command } from "commander";
+import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
+import { durationMs } from "../types/duration.ts";
+import { PORTS } from "../types/names.ts";
+import { addPlaceFlags } from "./store-flags.ts";
+import type { Terminal } from "./terminal.ts";
+
+type Given = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
+
+/** `kvorum-operator archive`: the work of a schedule's archiver. */
+export function addArchiveCommand(program: Command, { out }: Terminal): void {
+  const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
+  addPlaceFlags(command)
+    .requiredOption("--endpoint <urls>", "comma-separated client URLs of the cluster")
+    .requiredOption("--namespace <name>", "namespace of the EtcdCluster")
+    .requiredOption("--cluster <name>", "name of the EtcdCluster")
+    .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
+    .requiredOption("--cluster-id <hex>", "cluster ID that the members must have")
+    .requiredOption("--period <duration>", "how often to upload", duration)
+    .requiredOption("--keep <duration>", "how far back the archive reaches", duration)
+    .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
+    .option("--port <port>", "port on which the archiver reports its state", Number, PORTS.metrics)
+    .action(async ({ period: periodMs, keep: keepMs, ...flags }: Given) => {
+      const { runArchiver } = await import("../backup/archive/archive-command.ts");
+      const stop = new AbortController();
+      for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
+      const log = (line: string): void => out(`${new Date().toISOString()} ${line}\n`);
+      await runArchiver({ ...flags, periodMs, keepMs }, log, stop.signal);
+    });
+}
+
+function duration(text: string): number {
+  const ms = durationMs(text);
+  if (ms === undefined) throw new InvalidArgumentError("Use a duration such as 10s or 168h.");
+  return ms;
+}

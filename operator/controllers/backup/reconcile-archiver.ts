@@ -1,0 +1,109 @@
+import { deleteObject } from "../../kube/delete-object.ts";
+import { claimKind, deploymentKind } from "../../kube/kinds.ts";
+import { keyOf, keyText } from "../../kube/object-key.ts";
+import { archiveObstacle, type ArchiveTrouble, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
+import { archiverDeployment, type ArchiveWork } from "../../resources/archiver-deployment.ts";
+import type { ArchiverState } from "../../types/archive-schema.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import { archiverName, archiverSelector, hostUrl, PORTS } from "../../types/names.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { findOwn } from "../find-own.ts";
+import { ForeignObjectError, FormerObjectError } from "../foreign-object-error.ts";
+import { BY_CLUSTER } from "../informers.ts";
+import { kubeletTrouble } from "../kubelet-trouble.ts";
+import { ownObject } from "../own-object.ts";
+import { isRefusal } from "../refusal-of.ts";
+
+const STATE_TIMEOUT_MS = 3000;
+
+/**
+ * Creates, updates or deletes a schedule's archiver, and asks it for its state. Undefined if the schedule has no archive.
+ * Deployments have no informer, so an operator without the permission still runs everything else.
+ */
+export async function reconcileArchiver(
+  world: ControllerWorld,
+  observed: ObservedSchedule,
+): Promise<ObservedArchiver | undefined> {
+  const { schedule } = observed;
+  const { metadata, spec, status } = schedule;
+  const named = ({ name }: { readonly name: string }): string => keyText({ namespace: metadata.namespace, name });
+  const [cluster, store] = [
+    world.informers.clusters.get(named(spec.clusterRef)),
+    world.informers.stores.get(named(spec.storeRef)),
+  ];
+  if (!spec.archive) {
+    if (status?.archive) await removeArchiver(world, schedule);
+    return undefined;
+  }
+  try {
+    const work = cluster && store && { schedule, cluster, store };
+    const trouble = archiveObstacle(observed, cluster) ?? (work && (await unsharedVolume(world, work)));
+    if (trouble || !work) {
+      await removeArchiver(world, schedule);
+      return trouble && { trouble };
+    }
+    const wanted = archiverDeployment(work, world.platform);
+    const live = await findOwn(world, schedule, deploymentKind, wanted.metadata);
+    await world.applier.apply(deploymentKind, wanted, live, { remember: () => undefined });
+    return await askArchiver(world, work);
+  } catch (error) {
+    const isForeign = error instanceof ForeignObjectError || error instanceof FormerObjectError;
+    if (!isForeign && !isRefusal(error)) throw error;
+    return { trouble: { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: error.message } };
+  }
+}
+
+async function removeArchiver({ client }: ControllerWorld, schedule: EtcdBackupSchedule): Promise<void> {
+  const { name, namespace } = schedule.metadata;
+  const live = ownObject(schedule, await client.find(deploymentKind, { namespace, name: archiverName(name) }));
+  if (live) await deleteObject(client, deploymentKind, live, "same-object");
+}
+
+/** The archiver would hold any other volume, and backup Jobs on other nodes would wait for it for ever. */
+async function unsharedVolume(
+  { client }: ControllerWorld,
+  { store }: ArchiveWork,
+): Promise<ArchiveTrouble | undefined> {
+  const name = store.spec.persistentVolumeClaim?.claimName;
+  if (name === undefined) return undefined;
+  const { items } = await client.list(claimKind, {
+    namespace: store.metadata.namespace,
+    fieldSelector: `metadata.name=${name}`,
+  });
+  if (items.some(({ metadata, spec }) => metadata.name === name && spec?.accessModes?.includes("ReadWriteMany")))
+    return undefined;
+  const message = `the store's PVC ${name} does not exist or is not ReadWriteMany: use such a PVC, a bucket or a container`;
+  return { reason: "StoreNotShared", message };
+}
+
+async function askArchiver(
+  { informers, askPeer }: ControllerWorld,
+  { schedule, cluster }: ArchiveWork,
+): Promise<ObservedArchiver> {
+  const labels = Object.entries(archiverSelector(schedule.metadata.name));
+  const deployment = `Deployment ${archiverName(schedule.metadata.name)}`;
+  const [pod] = informers.pods
+    .byIndex(BY_CLUSTER, keyOf(cluster))
+    .filter(
+      ({ metadata }) => !metadata.deletionTimestamp && labels.every(([key, value]) => metadata.labels?.[key] === value),
+    )
+    .toSorted(
+      (a, b) => Date.parse(b.metadata.creationTimestamp ?? "") - Date.parse(a.metadata.creationTimestamp ?? ""),
+    );
+  const starting = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
+  if (!pod) return starting(`${deployment} has no pod yet: if this lasts, check its events`);
+  const [ip, trouble] = [pod.status?.podIP, kubeletTrouble(pod)];
+  if (!ip || trouble !== undefined)
+    return starting(`the pod of ${deployment} is not running: ${trouble ?? "it is starting"}`);
+  try {
+    const { text } = await askPeer(`${hostUrl(ip, PORTS.metrics)}/state`, { timeoutMs: STATE_TIMEOUT_MS });
+    const state = JSON.parse(text) as ArchiverState;
+    return state.archive.clusterID === cluster.status?.clusterID
+      ? { state }
+      : starting(`${deployment} is being updated`);
+  } catch (error) {
+    const advice = `if this lasts, let the operator reach its port ${String(PORTS.metrics)}`;
+    return starting(`the pod of ${deployment} does not respond (${(error as Error).message}): ${advice}`);
+  }
+}

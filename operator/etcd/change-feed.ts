@@ -1,0 +1,94 @@
+import { Client, type ClientOptions } from "../../server/client/client.ts";
+import { hexId } from "../types/hex-id.ts";
+
+const CALL_TIMEOUT_MS = 5000;
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const DELETE = 1;
+
+/** One change of a key. A deletion has only its key and its revision. */
+export interface KeyChange {
+  readonly isDeletion: boolean;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: bigint;
+}
+
+/** What a watch delivers. A large revision comes in several pieces, and only the last one is whole. */
+export type FeedItem =
+  | { readonly kind: "Changes"; readonly changes: readonly KeyChange[]; readonly isWhole: boolean }
+  | { readonly kind: "Compacted" };
+
+/** What an archiver reads of a cluster. */
+export interface ChangeFeed {
+  /** The current revision, from a linearizable read. */
+  revision(): Promise<number>;
+  /** One watch of all keys. It ends with its connection or with the signal. */
+  watch(startRevision: number, signal: AbortSignal): AsyncIterable<FeedItem>;
+  /** The seconds that a lease was granted for, or 0 if it has expired. */
+  leaseSeconds(id: bigint): Promise<number>;
+  authRevision(): Promise<number>;
+  close(): void;
+}
+
+/**
+ * Connects to a cluster, and checks its ID in every response: after an in-place restore, another cluster answers at the same
+ * address. `watchChanges` does not, and it also holds a whole revision as objects.
+ */
+export function changeFeed(options: ClientOptions, clusterId: string): ChangeFeed {
+  const client = new Client(options);
+  const limit = { timeoutMs: CALL_TIMEOUT_MS };
+  const checked = <T extends { readonly header?: { readonly clusterId: bigint } | undefined }>(response: T): T => {
+    const actual = hexId(response.header?.clusterId ?? 0n);
+    if (actual !== clusterId) throw new Error(`the members belong to cluster ${actual}, not to ${clusterId}`);
+    return response;
+  };
+  return {
+    revision: async () =>
+      Number(checked(await client.kv.range({ key: ALL_KEYS.key, countOnly: true }, limit)).header?.revision),
+    leaseSeconds: async (ID) => Number(checked(await client.lease.leaseTimeToLive({ ID }, limit)).grantedTTL),
+    authRevision: async () => Number(checked(await client.auth.authStatus({}, limit)).authRevision),
+    close: () => client.close(),
+    async *watch(startRevision, signal) {
+      // A member without a leader ends the watch, instead of leaving it silent.
+      const stream = client.watch.watch({ metadata: { hasleader: "true" } });
+      const cancel = (): void => stream.cancel();
+      signal.addEventListener("abort", cancel);
+      try {
+        const value = { ...ALL_KEYS, startRevision: BigInt(startRevision), fragment: true };
+        await stream.send({ requestUnion: { case: "createRequest", value } });
+        for await (const response of stream) {
+          const { compactRevision, canceled, cancelReason, events, fragment } = checked(response);
+          if (compactRevision !== 0n) return yield { kind: "Compacted" };
+          if (canceled) throw new Error(`the member canceled the watch: ${cancelReason}`);
+          const changes = events.flatMap(({ type, kv }) => {
+            if (!kv) return [];
+            const [createRevision, modRevision, version] = [
+              Number(kv.createRevision),
+              Number(kv.modRevision),
+              Number(kv.version),
+            ];
+            const { key, lease } = kv;
+            return [
+              {
+                isDeletion: Number(type) === DELETE,
+                key,
+                value: kv.value,
+                createRevision,
+                modRevision,
+                version,
+                lease,
+              },
+            ];
+          });
+          yield { kind: "Changes", changes, isWhole: !fragment };
+        }
+      } finally {
+        signal.removeEventListener("abort", cancel);
+        cancel();
+      }
+    },
+  };
+}

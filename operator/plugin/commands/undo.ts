@@ -1,0 +1,102 @@
+import { Option, type Command } from "commander";
+import type { Client } from "../../../server/client/client.ts";
+import { accessCommand, loginAdvice, type AccessFlags } from "../members/client-access.ts";
+import { etcdClient } from "../members/etcd-client.ts";
+import { bytesText, outputOption, printable, serialized, type OutputFormat } from "../output.ts";
+import { PluginError } from "../plugin-error.ts";
+import { parsePoint, type PointInTime } from "../point-in-time.ts";
+import type { OpenSession, Session } from "../session.ts";
+import { revisionAt } from "../undo/revision-at.ts";
+import { differences, GuardedWriter, type Difference, type Past } from "../undo/undo-prefix.ts";
+
+interface Flags extends AccessFlags {
+  readonly prefix: string;
+  readonly to?: PointInTime;
+  readonly from?: string;
+  readonly overwrite?: true;
+  readonly apply?: true;
+  readonly output?: OutputFormat;
+}
+
+/** `kubectl kvorum undo CLUSTER`. */
+export function addUndo(program: Command, open: OpenSession): void {
+  const command = program
+    .command("undo")
+    .description("bring back deleted keys in a running cluster")
+    .argument("<cluster>")
+    .requiredOption("--prefix <text>", "the keys to bring back")
+    .option("--to <point>", "a time (RFC 3339), a duration such as 10m, or a revision", (text) =>
+      parsePoint(text, Date.now()),
+    )
+    .addOption(
+      new Option("--from <cluster>", "take the keys from this other cluster, such as a restored one").conflicts("to"),
+    )
+    .option("--overwrite", "also give changed keys their earlier values")
+    .option("--apply", "write the keys; without it, only print the difference")
+    .addOption(outputOption());
+  accessCommand(command).action(async (name: string, flags: Flags) => undo(await open(), name, flags));
+}
+
+async function undo(session: Session, name: string, flags: Flags): Promise<void> {
+  const cluster = await session.cluster(name);
+  const revision = flags.from === undefined ? await revisionOf(session, name, flags.to) : 0;
+  using cleanUp = new DisposableStack();
+  const present = await etcdClient(session, cluster, flags, cleanUp);
+  const source = flags.from === undefined ? undefined : await session.cluster(flags.from);
+  const client = source
+    ? await etcdClient(session, source, { ...(flags.asRoot && { asRoot: true }) }, cleanUp)
+    : present;
+  const writer = new GuardedWriter(present);
+  try {
+    await compare(session, flags, { client, revision }, { present, writer });
+  } catch (error) {
+    const { message } = error as Error;
+    const done = writer.written > 0 ? ` ${String(writer.written)} keys were written, and a repeat skips them.` : "";
+    const advice = message.includes("compacted")
+      ? `restore it first with "kubectl kvorum restore ${name} --to ${String(revision)} --into past", and then pass --from past`
+      : (loginAdvice(cluster, flags) ?? `see "kubectl kvorum status ${name}"`);
+    throw new PluginError(`${message}; ${advice}.${done}`, { cause: error });
+  }
+}
+
+async function revisionOf(session: Session, cluster: string, to: PointInTime | undefined): Promise<number> {
+  if (to?.revision !== undefined) return to.revision;
+  if (to?.time === undefined) throw new PluginError("pass --to with a time, a duration or a revision, or pass --from");
+  const revision = await revisionAt(session, cluster, to.time);
+  session.note(`at ${to.time}, ${cluster} had revision ${String(revision)}`);
+  return revision;
+}
+
+async function compare(
+  session: Session,
+  flags: Flags,
+  past: Past,
+  { present, writer }: { readonly present: Client; readonly writer: GuardedWriter },
+): Promise<void> {
+  const { stdout } = session.streams;
+  const keys: object[] = [];
+  let count = 0;
+  for await (const difference of differences(past, present, flags.prefix)) {
+    const skipped = whySkipped(difference, flags);
+    const [key, bytes, { kind }] = [printable(difference.past.key), difference.past.value.length, difference];
+    if (flags.output) keys.push({ key, bytes, difference: kind, skipped: skipped !== undefined });
+    else
+      stdout.write(
+        `${skipped === undefined ? (kind === "Missing" ? "+" : "~") : " "} ${key} (${skipped ?? bytesText(bytes)})\n`,
+      );
+    if (skipped !== undefined) continue;
+    count++;
+    if (flags.apply) await writer.add(difference);
+  }
+  await writer.flush();
+  const overtaken = writer.overtaken.map(printable);
+  for (const key of overtaken) session.note(`warning: ${key} was not written, because a client has just changed it`);
+  if (flags.output) return void stdout.write(serialized({ keys, written: writer.written, overtaken }, flags.output));
+  const planned = count === 0 ? "Nothing to bring back." : `Pass --apply to write ${String(count)} keys.`;
+  stdout.write(`${flags.apply && count > 0 ? `Wrote ${String(writer.written)} keys.` : planned}\n`);
+}
+
+function whySkipped({ kind }: Difference, { overwrite }: Flags): string | undefined {
+  if (kind === "Leased") return "skipped, because it had a lease";
+  return kind === "Changed" && !overwrite ? "changed; skipped without --overwrite" : undefined;
+}

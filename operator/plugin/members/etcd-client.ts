@@ -1,0 +1,19 @@
+import type { Client } from "../../../server/client/client.ts";
+import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { clientHost } from "../../types/names.ts";
+import type { Session } from "../session.ts";
+import { clientAccess, type AccessFlags } from "./client-access.ts";
+
+/** A client of the cluster. `cleanUp` closes it and its port-forwards. */
+export async function etcdClient(
+  session: Session,
+  cluster: EtcdCluster,
+  flags: AccessFlags,
+  cleanUp: DisposableStack,
+): Promise<Client> {
+  // Most commands need no gRPC.
+  const { Client } = await import("../../../server/client/client.ts");
+  const { endpoints, certificate } = cleanUp.use(await clientAccess(session, cluster, flags));
+  const tls = certificate && { ...certificate, serverName: clientHost(cluster.metadata) };
+  return cleanUp.adopt(new Client({ endpoints, ...(tls && { tls }) }), (client) => client.close());
+}

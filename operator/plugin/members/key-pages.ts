@@ -1,0 +1,38 @@
+import type { Client } from "../../../server/client/client.ts";
+import { prefixEnd } from "../../../server/client/key-range-end.ts";
+
+/** A page aims at this size. It starts small and at most doubles, because the next values may be much larger. */
+const PAGE_BYTES = 4 * 2 ** 20;
+const FIRST_PAGE_KEYS = 8;
+const PAGE_KEYS_MAX = 500;
+const PAGE_LIMIT_MS = 30_000;
+
+export type StoredKey = Awaited<ReturnType<Client["kv"]["range"]>>["kvs"][number];
+
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** The range of all keys with a prefix. */
+export function prefixRange(prefix: string): KeyRange {
+  const bytes = Buffer.from(prefix);
+  return { key: bytes.length > 0 ? bytes : Uint8Array.of(0), rangeEnd: prefixEnd(bytes) };
+}
+
+/** Reads a range page by page. Without a revision, each page has its own, so a compaction cannot end a long scan. */
+export async function* pages(
+  client: Client,
+  range: KeyRange & { readonly revision?: bigint; readonly serializable?: boolean },
+): AsyncGenerator<readonly StoredKey[]> {
+  let [key, limit] = [range.key, FIRST_PAGE_KEYS];
+  for (;;) {
+    const { kvs, more } = await client.kv.range({ ...range, key, limit: BigInt(limit) }, { timeoutMs: PAGE_LIMIT_MS });
+    yield kvs;
+    const last = kvs.at(-1);
+    if (!more || !last) return;
+    key = Buffer.concat([last.key, Uint8Array.of(0)]);
+    const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    limit = Math.min(2 * limit, PAGE_KEYS_MAX, Math.ceil((limit * PAGE_BYTES) / bytes));
+  }
+}

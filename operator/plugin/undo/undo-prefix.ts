@@ -1,0 +1,85 @@
+import type { Client } from "../../../server/client/client.ts";
+import { pages, prefixRange, type StoredKey } from "../members/key-pages.ts";
+
+/** etcd's default limits are 128 operations and 1.5 MiB for each request. */
+const TXN_KEYS_MAX = 128;
+const TXN_BYTES_MAX = 2 ** 20;
+const [EQUAL, MOD_REVISION] = [0, 2];
+const LIMIT = { timeoutMs: 30_000 };
+
+/**
+ * How a key of the past differs from the present.
+ * - Missing: it has been deleted.
+ * - Changed: it has another value.
+ * - Leased: it is missing or changed, but had a lease. It belonged to a client's session, so it is never written.
+ */
+export interface Difference {
+  readonly kind: "Missing" | "Changed" | "Leased";
+  readonly past: StoredKey;
+  /** The revision of the present key, or 0 if there is none. */
+  readonly modRevision: bigint;
+}
+
+/** Where the keys of the past are read. Revision 0 means the client's present. */
+export interface Past {
+  readonly client: Client;
+  readonly revision: number;
+}
+
+/** Compares the keys below a prefix, in order. It holds one page of each side. Keys that were created since are no difference. */
+export async function* differences(past: Past, present: Client, prefix: string): AsyncGenerator<Difference> {
+  const range = prefixRange(prefix);
+  const current = keysOf(pages(present, range));
+  let now = await current.next();
+  for await (const key of keysOf(pages(past.client, { ...range, revision: BigInt(past.revision) }))) {
+    while (!now.done && Buffer.compare(now.value.key, key.key) < 0) now = await current.next();
+    const same = !now.done && Buffer.compare(now.value.key, key.key) === 0 ? now.value : undefined;
+    if (same && Buffer.compare(same.value, key.value) === 0) continue;
+    const kind = key.lease !== 0n ? "Leased" : same ? "Changed" : "Missing";
+    yield { kind, past: key, modRevision: same?.modRevision ?? 0n };
+  }
+}
+
+/** Writes keys in transactions. Each write is guarded by its own compare, so it never replaces a newer write. */
+export class GuardedWriter {
+  written = 0;
+  /** The keys that were not written, because a client changed them after they were compared. */
+  readonly overtaken: Uint8Array[] = [];
+  readonly #client: Client;
+  #batch: Difference[] = [];
+  #bytes = 0;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  async add(difference: Difference): Promise<void> {
+    const bytes = 2 * difference.past.key.length + difference.past.value.length;
+    if (this.#batch.length >= TXN_KEYS_MAX || this.#bytes + bytes > TXN_BYTES_MAX) await this.flush();
+    this.#batch.push(difference);
+    this.#bytes += bytes;
+  }
+
+  async flush(): Promise<void> {
+    const batch = this.#batch;
+    [this.#batch, this.#bytes] = [[], 0];
+    if (batch.length === 0 || (await this.#write(batch))) return;
+    for (const one of batch) if (!(await this.#write([one]))) this.overtaken.push(one.past.key);
+  }
+
+  async #write(batch: readonly Difference[]): Promise<boolean> {
+    const compare = batch.map(({ past: { key }, modRevision: value }) => {
+      return { key, result: EQUAL, target: MOD_REVISION, targetUnion: { case: "modRevision", value } } as const;
+    });
+    const success = batch.map(
+      ({ past: { key, value } }) => ({ request: { case: "requestPut", value: { key, value } } }) as const,
+    );
+    const { succeeded } = await this.#client.kv.txn({ compare, success }, LIMIT);
+    if (succeeded) this.written += batch.length;
+    return succeeded;
+  }
+}
+
+async function* keysOf(all: AsyncIterable<readonly StoredKey[]>): AsyncGenerator<StoredKey, void> {
+  for await (const page of all) yield* page;
+}

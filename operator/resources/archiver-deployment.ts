@@ -1,0 +1,95 @@
+import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
+import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { archiverName, archiverSelector, clientUrl, FIELD_MANAGER, LABELS, PORTS } from "../types/names.ts";
+import { PROGRAM } from "./backup-commands.ts";
+import { withCertificate } from "./backup-job.ts";
+import type { Container, Labels, PodTemplate, WrittenMeta } from "./kubernetes-objects.ts";
+import type { Platform } from "./platform.ts";
+import { withPodMetadata } from "./pod-metadata.ts";
+import { snapshotAccess, storePodLabels } from "./store-access.ts";
+import { jobResources, storeJobPod } from "./store-job-pod.ts";
+import { TLS_FOLDER } from "./tls-mode.ts";
+import { ownerReference } from "./written-meta.ts";
+
+export interface Deployment {
+  readonly apiVersion: "apps/v1";
+  readonly kind: "Deployment";
+  readonly metadata: WrittenMeta;
+  readonly spec: {
+    readonly replicas: 1;
+    readonly revisionHistoryLimit: number;
+    readonly selector: { readonly matchLabels: Labels };
+    readonly template: PodTemplate;
+  };
+}
+
+/** A schedule with `spec.archive`, and the objects that it names. The cluster has its ID. */
+export interface ArchiveWork {
+  readonly schedule: EtcdBackupSchedule;
+  readonly cluster: EtcdCluster;
+  readonly store: EtcdBackupStore;
+}
+
+const STATE_PORT: Partial<Container> = {
+  ports: [{ name: "state", containerPort: PORTS.metrics, protocol: "TCP" }],
+  livenessProbe: {
+    httpGet: { path: "/livez", port: "state" },
+    periodSeconds: 10,
+    timeoutSeconds: 5,
+    failureThreshold: 12,
+  },
+};
+
+/**
+ * The archiver of a schedule. It is a pod of its own, so that neither the members nor the operator get the store's keys. Two
+ * archivers only write duplicates, so the default rolling update is safe.
+ */
+export function archiverDeployment(work: ArchiveWork, platform: Platform): Deployment {
+  const { schedule, cluster, store } = work;
+  const { name, namespace } = schedule.metadata;
+  const labels = {
+    ...archiverSelector(name),
+    [LABELS.managedBy]: FIELD_MANAGER,
+    [LABELS.cluster]: cluster.metadata.name,
+  };
+  // The members' NetworkPolicy admits the pods that have the backup label.
+  const podLabels = { ...labels, [LABELS.backup]: "", ...storePodLabels(store) };
+  return {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { name: archiverName(name), namespace, labels, ownerReferences: [ownerReference(schedule)] },
+    spec: {
+      replicas: 1,
+      revisionHistoryLimit: 2,
+      selector: { matchLabels: archiverSelector(name) },
+      template: { metadata: withPodMetadata({ labels: podLabels }, cluster.spec), spec: podSpec(work, platform) },
+    },
+  };
+}
+
+function podSpec({ schedule, cluster, store }: ArchiveWork, platform: Platform): PodTemplate["spec"] {
+  const { metadata, status } = cluster;
+  const hasTls = (status?.tls?.mode ?? "Disabled") !== "Disabled";
+  const plain = snapshotAccess(store, "Write");
+  const command = [
+    PROGRAM,
+    "archive",
+    ...plain.args,
+    `--endpoint=${clientUrl(metadata, hasTls)}`,
+    ...(hasTls ? [`--tls-folder=${TLS_FOLDER}`] : []),
+    `--namespace=${metadata.namespace}`,
+    `--cluster=${metadata.name}`,
+    `--cluster-uid=${metadata.uid}`,
+    `--cluster-id=${status?.clusterID ?? ""}`,
+    `--period=${schedule.spec.archive?.period ?? ""}`,
+    `--keep=${schedule.spec.archive?.keep ?? ""}`,
+  ];
+  const access = hasTls ? withCertificate(plain, metadata.name, "Backup") : plain;
+  const pod = storeJobPod(
+    { name: "archiver", command, access, cluster: cluster.spec, resources: jobResources(store) },
+    platform,
+  );
+  const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT }));
+  return { ...pod, restartPolicy: "Always", terminationGracePeriodSeconds: 30, containers };
+}

@@ -1,0 +1,205 @@
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { generateIdentity } from "age-encryption";
+import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
+import { VolumeStore } from "../../operator/backup/volume-store.ts";
+import { hexId } from "../../operator/types/hex-id.ts";
+import { Client } from "../../server/client/client.ts";
+import { nodeDisk } from "../../server/host/disk/node-disk.ts";
+import { etcdBinaries } from "../../tools/etcd-binaries.ts";
+import { Cluster } from "../support/cluster.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { processCpuSeconds, processMemory } from "../support/process-stats.ts";
+import { serverBinary } from "../support/server-binary.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N]
+
+Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
+1. The members' CPU time under a fixed rate of puts, in turns without and with the archiver, and the archiver's memory.
+2. The writes that are lost when the members and the archiver are killed under that load.
+3. The time and memory of a rebuild from a backup of --keys keys and --events later puts.`;
+
+const number = (value) => ({ type: "string", default: String(value) });
+const { values } = parseArgs({
+  options: {
+    keys: number(1e6),
+    events: number(1e6),
+    rate: number(5000),
+    seconds: number(20),
+    members: number(1),
+    help: { type: "boolean" },
+  },
+});
+if (values.help) {
+  console.log(HELP);
+  process.exit(0);
+}
+const [keys, events, rate, seconds, size] = ["keys", "events", "rate", "seconds", "members"].map((name) =>
+  Number(values[name]),
+);
+const OPERATOR = "dist/bin/kvorum-operator";
+
+using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
+const [root, keyFile] = [join(folder.path, "store"), join(folder.path, "key.txt")];
+mkdirSync(root);
+writeFileSync(keyFile, await generateIdentity());
+const STORE = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
+
+await withCluster("load", size, underLoad);
+await withCluster("rebuild", 1, rebuild);
+
+async function withCluster(name, members, use) {
+  const cluster = await Cluster.create({
+    binary: serverBinary("kvorum"),
+    size: members,
+    flags: ["--quota-backend-bytes=17179869184"],
+  });
+  const client = new Client({ endpoints: cluster.endpoints });
+  try {
+    await cluster.start();
+    const clusterId = hexId((await client.maintenance.status({})).header.clusterId);
+    await use({ name, cluster, client, clusterId });
+  } finally {
+    client.close();
+    await cluster.destroy();
+  }
+}
+
+/** Starts the operator's program, and samples its resident memory. */
+function start(...args) {
+  const child = spawn(OPERATOR, args, { stdio: ["ignore", "inherit", "inherit"] });
+  const program = { child, peakMib: 0, exit: once(child, "exit") };
+  const timer = setInterval(
+    () =>
+      child.exitCode ??
+      child.signalCode ??
+      (program.peakMib = Math.max(program.peakMib, processMemory(child.pid).rss / 2 ** 20)),
+    50,
+  );
+  child.once("exit", () => clearInterval(timer));
+  process.once("exit", () => child.kill("SIGKILL"));
+  return program;
+}
+
+async function startArchiver({ name, cluster, clusterId }, uid) {
+  const [port] = await freePorts(1);
+  const names = ["--namespace=ns", `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
+  const archiver = start(
+    "archive",
+    ...STORE,
+    ...names,
+    `--endpoint=${cluster.endpoints.at(-1)}`,
+    "--period=10s",
+    "--keep=1h",
+    `--port=${port}`,
+  );
+  await waitUntil("the archive has begun", async () => (await lastSegment(name, uid)) && true);
+  return archiver;
+}
+
+async function lastSegment(cluster, clusterUid) {
+  return (
+    await readCatalogs(new VolumeStore(nodeDisk, root), { namespace: "ns", cluster, clusterUid })
+  )[0]?.segments.at(-1);
+}
+
+async function revisionOf(client) {
+  return Number((await client.kv.range({ key: Buffer.from("?") })).header.revision);
+}
+
+function startLoad({ cluster }, total) {
+  const flags = ["--key-size=16", "--val-size=1024", "--key-space-size=100000", `--rate=${rate}`, `--total=${total}`];
+  const args = [`--endpoints=${cluster.endpoints[0]}`, "--conns=10", "--clients=100", "put", ...flags];
+  return spawn(join(etcdBinaries(), "benchmark"), args, { stdio: "ignore" });
+}
+
+/** Microseconds of the members' CPU for each put, and the rate that was reached. */
+async function timedLoad(bench, length = seconds) {
+  const cpu = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
+  const [before, startMs] = [cpu(), performance.now()];
+  await once(startLoad(bench, rate * length), "exit");
+  const perSecond = (rate * length * 1000) / (performance.now() - startMs);
+  return `${((1e6 * (cpu() - before)) / (rate * length)).toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
+}
+
+async function underLoad(bench) {
+  await timedLoad(bench, 10);
+  for (const round of [1, 2]) {
+    console.log(`without the archiver: ${await timedLoad(bench)}`);
+    const archiver = await startArchiver(bench, `round-${round}`);
+    const cost = await timedLoad(bench);
+    const behind = (await revisionOf(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
+    console.log(
+      `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${behind} writes behind`,
+    );
+    archiver.child.kill("SIGTERM");
+    await archiver.exit;
+  }
+  const archiver = await startArchiver(bench, "loss");
+  const writes = [];
+  // A low rate, so that the period ends a segment and its size does not. The loss comes just before an upload.
+  for (const endMs = Date.now() + 19_500; Date.now() < endMs; await sleep(20))
+    writes.push([Date.now(), Number((await bench.client.kv.put({ key: Buffer.from("k") })).header.revision)]);
+  archiver.child.kill("SIGKILL");
+  await Promise.all(bench.cluster.members.map((member) => member.kill()));
+  const { last } = await lastSegment(bench.name, "loss");
+  const lost = writes.filter(([, revision]) => revision > last);
+  console.log(
+    `after the loss of everything, the archive lacks the last ${((lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0).toFixed(1)} s of writes`,
+  );
+}
+
+/** Half of each value is random. */
+async function write({ client }, count, keyOf) {
+  let next = 0;
+  const writer = async () => {
+    while (next < count) {
+      const [from, noise] = [(next += 100) - 100, randomBytes(512 * 100)];
+      const success = Array.from({ length: 100 }, (_, at) => {
+        const value = Buffer.alloc(1024, "text");
+        noise.copy(value, 0, at * 512, (at + 1) * 512);
+        return { request: { case: "requestPut", value: { key: Buffer.from(`/key/${keyOf(from + at)}`), value } } };
+      });
+      await client.kv.txn({ success });
+      if (from % 200_000 === 0) console.log(`  wrote ${from} of ${count}`);
+    }
+  };
+  await Promise.all([writer(), writer(), writer(), writer()]);
+}
+
+async function backUp({ name }, backup, uid, source) {
+  const startMs = performance.now();
+  const names = [`--key=ns/${name}/${uid}/${backup}/snapshot.db`, `--backup=${backup}`, `--cluster-uid=${uid}`];
+  const job = start("backup-upload", ...STORE, ...names, source, `--work-folder=${folder.path}`);
+  if ((await job.exit)[0] !== 0) throw new Error(`the backup ${backup} failed`);
+  return `${((performance.now() - startMs) / 1000).toFixed(0)} s, peak ${job.peakMib.toFixed(0)} MiB`;
+}
+
+async function rebuild(bench) {
+  await write(bench, keys, (n) => n);
+  await bench.client.kv.compact({ revision: BigInt(await revisionOf(bench.client)), physical: true });
+  const archiver = await startArchiver(bench, "uid");
+  console.log(
+    `an ordinary backup of ${keys} keys: ${await backUp(bench, "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`)}`,
+  );
+  await write(bench, events, (n) => (n * 7919) % (keys / 10));
+  const revision = await revisionOf(bench.client);
+  await waitUntil(
+    "all is archived",
+    async () => (await lastSegment(bench.name, "uid")).last === revision || undefined,
+    { timeoutMs: 600_000, everyMs: 1000 },
+  );
+  archiver.child.kill("SIGTERM");
+  await Promise.all([archiver.exit, bench.cluster.member(0).kill()]);
+  console.log(`the archiver peaked at ${archiver.peakMib.toFixed(0)} MiB during the bulk load`);
+  console.log(
+    `a rebuild with ${events} events on ${keys / 10} keys: ${await backUp(bench, "all", "from-archive", "--from-archive={}")}`,
+  );
+}

@@ -1,0 +1,113 @@
+import { join } from "node:path";
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { ArchivedCluster, keyLines } from "../../support/archived-cluster.ts";
+import { run } from "../../support/etcd-binaries.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
+
+const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, at) => at + 1);
+const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+const name = fc.integer({ min: 10, max: 49 });
+const put = fc.record({ name, value: fc.string({ maxLength: 20 }), lease: fc.option(fc.nat(3), { freq: 2 }) });
+const puts = fc.uniqueArray(put, { selector: (each) => each.name, minLength: 1, maxLength: 6 });
+const step = fc.oneof(
+  { weight: 20, arbitrary: fc.record({ kind: fc.constant("Txn"), puts, deleted: fc.option(name) }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("DeleteRange"), name, count: fc.nat(12) }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant("Revoke"), lease: fc.nat(3) }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant("Compact"), share: fc.nat(100) }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("BackUp", "RestartArchiver") }) },
+);
+
+const keyOf = (number) => Buffer.from(`k${number}`);
+
+/** Runs random steps. Each compaction notes what the cluster then has at its revision. */
+class History {
+  expected = [];
+  leases = new Map();
+  grantedSeconds = new Map();
+
+  constructor(own, archiver, revision) {
+    Object.assign(this, { own, client: own.client, archiver, compacted: revision - 1 });
+  }
+
+  async Txn({ puts: all, deleted }) {
+    const success = [];
+    for (const each of all) {
+      const value = { key: keyOf(each.name), value: Buffer.from(each.value), lease: await this.#lease(each.lease) };
+      success.push({ request: { case: "requestPut", value } });
+    }
+    if (deleted !== null && all.every((each) => each.name !== deleted))
+      success.push({ request: { case: "requestDeleteRange", value: { key: keyOf(deleted) } } });
+    await this.client.kv.txn({ success });
+  }
+
+  DeleteRange({ name: from, count }) {
+    return this.client.kv.deleteRange({ key: keyOf(from), rangeEnd: keyOf(from + count) });
+  }
+
+  /** The archiver cannot learn the time of a lease that is revoked before it asks. */
+  async Revoke({ lease }) {
+    await this.own.archived();
+    if (this.leases.has(lease)) await this.client.lease.leaseRevoke({ ID: this.leases.get(lease) });
+    this.leases.delete(lease);
+  }
+
+  async Compact({ share }) {
+    const newest = await this.own.archived();
+    if (newest === this.compacted) return;
+    const revision = BigInt((this.compacted += 1 + Math.floor(((newest - this.compacted - 1) * share) / 100)));
+    const { kvs } = await this.client.kv.range({ ...ALL, revision });
+    await this.client.kv.compact({ revision, physical: true });
+    const { hash } = await this.client.maintenance.hashKV({ revision });
+    const ids = [...new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n))].toSorted((a, b) => Number(a - b));
+    const leases = ids.map((id) => ({ id, ttlSeconds: this.grantedSeconds.get(id), remainingTtlSeconds: 0 }));
+    this.expected.push({ revision: this.compacted, hashKV: hash, keys: keyLines(kvs), leases });
+  }
+
+  BackUp() {
+    return this.own.backUp();
+  }
+
+  /** The two overlap, as in a rolling update. */
+  async RestartArchiver() {
+    const former = this.archiver;
+    this.archiver = await this.own.startArchiver();
+    await this.Txn({ puts: [{ name: 10, value: "overlap", lease: null }], deleted: null });
+    await this.own.archived();
+    await former.stop();
+  }
+
+  async #lease(slot) {
+    if (slot === null) return 0n;
+    if (!this.leases.has(slot)) {
+      const ID = BigInt(this.grantedSeconds.size + 1);
+      await this.client.lease.leaseGrant({ ID, TTL: 1000n + ID });
+      this.grantedSeconds.set(ID, 1000 + Number(ID));
+      this.leases.set(slot, ID);
+    }
+    return this.leases.get(slot);
+  }
+}
+
+describe.each(["source-3.7", "etcd"])("an archive of %s", (server) => {
+  test.each(SEEDS)("rebuilds what the cluster had when it was compacted at that revision (seed %i)", async (seed) => {
+    const own = await ArchivedCluster.start(serverBinary(server));
+    const archiver = await own.startArchiver();
+    await own.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
+    const history = new History(own, archiver, (await own.backUp()).revision);
+    await history.Compact({ share: 0 });
+    for (const each of fc.sample(step, { seed, numRuns: 200 })) await history[each.kind](each);
+    await history.Compact({ share: 100 });
+    expect(history.expected.length).toBeGreaterThan(5);
+    const path = join(own.folder, "rebuilt.db");
+    for (const expected of history.expected) {
+      const manifest = await own.backUp({ revision: expected.revision });
+      const { revision, hashKV } = manifest;
+      expect({ revision, hashKV, ...(await own.contentOf(manifest, path)) }).toEqual(expected);
+    }
+    const { hash } = JSON.parse(run(join(etcdBinaries(), "etcdutl"), ["hashkv", path, "-w", "json"]));
+    expect(hash).toBe(history.expected.at(-1).hashKV);
+  });
+});

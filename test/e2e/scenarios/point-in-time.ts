@@ -1,0 +1,90 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { generateIdentity } from "age-encryption";
+import { plugin } from "../harness/plugin.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import { readAppended } from "../observer/appending-client.ts";
+
+const PERIOD_MS = 2000;
+
+async function succeeds(test, args, expected) {
+  const { code, stdout, text } = await plugin(test, args);
+  test.check(code === 0 && expected.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
+}
+
+export const pointInTime: Scenario = {
+  id: "point-in-time",
+  title: "a prefix is deleted under load, undone, deleted again, and restored after the loss of the whole cluster",
+  needsS3: true,
+  run: async (test) => {
+    const cluster = await test.createCluster("x", { replicas: 3, deletionPolicy: "Delete" });
+    await cluster.settled(3);
+    await test.apply({
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "age" },
+      stringData: { "key.txt": await generateIdentity() },
+    });
+    await test.kubectl(
+      "patch",
+      "etcdbackupstore",
+      "s3",
+      "--type=merge",
+      "--patch=spec: {encryption: {keySecretRef: {name: age}}}",
+    );
+    const archive = { period: `${PERIOD_MS}ms` };
+    await test.applyKvorum("EtcdBackupSchedule", "h", {
+      clusterRef: { name: "x" },
+      storeRef: { name: "s3" },
+      schedule: "@yearly",
+      archive,
+    });
+    await test.kubectl("wait", "etcdbackupschedule/h", "--for=condition=Archiving", "--timeout=110s");
+    await succeeds(test, ["status", "x"], /Archive: +any moment from/);
+
+    const etcdctl = async (name, ...args) =>
+      (await plugin(test, ["etcdctl", name, "--as-root", "--", ...args])).stdout.trim();
+    for (const key of ["a", "b"]) await etcdctl("x", "put", `/shop/${key}`, key);
+    await sleep(3000);
+    const time = new Date().toISOString();
+    await etcdctl("x", "del", "--prefix", "/shop/");
+    await sleep(2 * PERIOD_MS);
+    const undo = ["undo", "x", "--as-root", "--prefix=/shop/", `--to=${time}`];
+    await succeeds(test, undo, /^\+ \/shop\/a .*\n\+ \/shop\/b .*\nPass --apply/);
+    await succeeds(test, [...undo, "--apply"], /Wrote 2 keys/);
+    test.check((await etcdctl("x", "del", "--prefix", "/shop/")) === "2", "the keys were back, and are deleted again");
+
+    const { writes } = cluster.observer.writer;
+    await test.judge(cluster);
+    await test.kubectl("delete", "etcdcluster", "x");
+    await test.kubectl("wait", "pvc", "--all", "--for=delete", "--timeout=110s");
+    const refused = await plugin(test, ["restore", "x", "--to=999999", "--into=never"]);
+    test.check(
+      refused.code === 1 && /nearest that can be restored is revision/.test(refused.stderr),
+      `past the end${refused.text}`,
+    );
+
+    await succeeds(test, ["restore", "x", `--to=${time}`, "--size=1Gi"], /x-restored is restored/);
+    const restored = await etcdctl("x-restored", "get", "--prefix", "/shop/", "--print-value-only");
+    test.check(restored === "a\nb", "the restored cluster has the deleted keys");
+    const revision = Number(
+      await test.kubectl(
+        "get",
+        "etcdrestores",
+        "-o=jsonpath={.items[?(@.spec.clusterName=='x-restored')].status.restoredRevision}",
+      ),
+    );
+    await test.applyKvorum("EtcdUser", "x-restored-observer", {
+      clusterRef: { name: "x-restored" },
+      name: "client of x-restored",
+      roles: ["root"],
+    });
+    await test.kubectl("wait", "etcduser/x-restored-observer", "--for=condition=Ready", "--timeout=60s");
+    const copy = test.observe("x-restored", 0);
+    const found = await readAppended((await copy.serving())[0].client);
+    const wrong = writes.filter((write) => found.has(write.key) !== write.revision <= revision);
+    test.check(
+      wrong.length === 0 && found.size > 0,
+      `it has the ${found.size} writes up to revision ${revision}, and none of the later ones`,
+    );
+  },
+};

@@ -1,0 +1,119 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { generateIdentity } from "age-encryption";
+import { ArchiveStore } from "../../operator/backup/archive/archive-store.ts";
+import { Archiver } from "../../operator/backup/archive/archiver.ts";
+import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
+import { jobWorld } from "../../operator/backup/job-world.ts";
+import { StoreError } from "../../operator/backup/object-store.ts";
+import { takeBackup } from "../../operator/backup/take-backup.ts";
+import { VolumeStore } from "../../operator/backup/volume-store.ts";
+import { changeFeed } from "../../operator/etcd/change-feed.ts";
+import { hexId } from "../../operator/types/hex-id.ts";
+import { Client } from "../../server/client/client.ts";
+import { decodeLease } from "../../server/lease/lease-record.ts";
+import { decodeRecord } from "../../server/mvcc/record-codec.ts";
+import { fetchStored } from "../../operator/backup/fetch-stored.ts";
+import { readDatabase } from "../../server/snapshot/snapshot-file.ts";
+import { Cluster } from "./cluster.ts";
+import { atEnd } from "./lifetime.ts";
+import { tempFolder } from "./temp-folder.ts";
+import { waitUntil } from "./wait-until.ts";
+
+/** A real member, an encrypted store in a folder, and archivers in this process. */
+export class ArchivedCluster {
+  folder = tempFolder();
+  root = join(this.folder, "store");
+  keyFile = join(this.folder, "key.txt");
+  world = jobWorld(() => {});
+  store = new VolumeStore(this.world.disk, this.root);
+  isStoreDown = false;
+  #backups = 0;
+
+  static async start(binary) {
+    const own = new ArchivedCluster();
+    mkdirSync(own.root);
+    writeFileSync(own.keyFile, await generateIdentity());
+    own.cluster = await Cluster.create({ binary, size: 1, flags: ["--unsafe-no-fsync"] });
+    atEnd(() => own.cluster.destroy());
+    await own.cluster.start();
+    own.client = new Client({ endpoints: own.cluster.endpoints });
+    atEnd(() => own.client.close());
+    const { header } = await own.client.maintenance.status({});
+    own.timeline = { namespace: "ns", cluster: "x", clusterUid: "uid", clusterId: hexId(header.clusterId) };
+    return own;
+  }
+
+  /** Returns when the archive has a segment. */
+  async startArchiver() {
+    const feed = changeFeed({ endpoints: this.cluster.endpoints }, this.timeline.clusterId);
+    const put = (key, source) =>
+      this.isStoreDown
+        ? Promise.reject(new StoreError("Unavailable", "the store is down"))
+        : this.store.put(key, source);
+    const unreliable = new Proxy(this.store, {
+      get: (store, name) => (name === "put" ? put : store[name]?.bind?.(store)),
+    });
+    const store = new ArchiveStore(async () => unreliable, this.keyFile, this.world);
+    const archiver = new Archiver({ timeline: this.timeline, feed, store, periodMs: 50, keepMs: 3_600_000, log() {} });
+    const controller = new AbortController();
+    const running = archiver.run(controller.signal).finally(() => feed.close());
+    const stop = () => ((this.isStoreDown = false), controller.abort(), running);
+    atEnd(stop);
+    await waitUntil("a segment is stored", async () => (await this.segments()).length > 0 || undefined);
+    return { archiver, stop };
+  }
+
+  async segments() {
+    return (await readCatalogs(this.store, this.timeline))[0]?.segments ?? [];
+  }
+
+  async revision() {
+    return Number((await this.client.kv.range({ key: Buffer.from("?") })).header.revision);
+  }
+
+  /** Waits until the store has every write, and returns the revision. */
+  async archived() {
+    const revision = await this.revision();
+    await waitUntil(
+      `${revision} is archived`,
+      async () => (await this.segments()).some(({ last }) => last >= revision) || undefined,
+      { everyMs: 20 },
+    );
+    return revision;
+  }
+
+  /** Takes a backup from the member, or with `fromArchive` rebuilds one. */
+  backUp(fromArchive) {
+    const place = {
+      ...this.timeline,
+      backup: `b${++this.#backups}`,
+      ...(fromArchive && { clusterUid: "from-archive" }),
+    };
+    const { clientUrl: endpoint, peerUrl } = this.cluster.member(0);
+    const { store, keyFile, world, folder: workFolder } = this;
+    return takeBackup({ place, endpoints: [{ endpoint, peerUrl }], fromArchive, store, keyFile, workFolder, world });
+  }
+
+  /** The live keys and the leases of a stored snapshot, which is left in `path`. */
+  async contentOf({ key, sizeBytes }, path = join(this.folder, "read.db")) {
+    const { store, keyFile, world } = this;
+    await fetchStored({ store, object: { key, size: sizeBytes }, path, expected: { name: key }, keyFile, world });
+    const file = await world.disk.open(path, "read");
+    const rows = (await Array.fromAsync(readDatabase(file))).flat();
+    await file.close();
+    const kvs = rows
+      .filter((row) => row.bucket === "key" && row.key.length === 17)
+      .map(({ value }) => decodeRecord(value));
+    const leases = rows.filter(({ bucket }) => bucket === "lease").map(({ value }) => decodeLease(value));
+    return { keys: keyLines(kvs), leases };
+  }
+}
+
+/** Keys in a form that compares well. */
+export function keyLines(kvs) {
+  const text = (bytes) => Buffer.from(bytes).toString();
+  return kvs
+    .map((kv) => [text(kv.key), text(kv.value), kv.createRevision, kv.modRevision, kv.version, kv.lease].join(" "))
+    .toSorted();
+}
