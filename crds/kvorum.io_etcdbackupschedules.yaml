@@ -68,6 +68,59 @@ spec:
                         - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                   description: The EtcdBackupStore that stores the backups.
+                external:
+                  type: object
+                  description: Takes the snapshot from an etcd of version 3.5 or newer that the operator does not run. clusterRef is then only the name under which the store keeps it.
+                  required:
+                    - endpoints
+                  properties:
+                    endpoints:
+                      type: array
+                      description: The client URLs, with their ports, such as http://etcd.shop.svc:2379.
+                      minItems: 1
+                      maxItems: 9
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        maxLength: 300
+                        pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}/?$
+                    userSecretRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: A Secret with the password of a user who has the role root. Its key username names the user, who is root by default. The Secret needs the label kvorum.io/external-etcd=true.
+                    passwordKey:
+                      type: string
+                      description: The key of the password in that Secret.
+                      default: password
+                      maxLength: 253
+                      pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                    tlsSecretRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: A Secret with the CA in ca.crt, a client certificate in tls.crt and tls.key, or both. The Secret needs the label kvorum.io/external-etcd=true.
+                  x-kubernetes-validations:
+                    - rule: self.endpoints.all(e, e.startsWith('https:')) || (!has(self.tlsSecretRef) && self.endpoints.all(e, e.startsWith('http:')))
+                      message: external.endpoints must all begin with https://, or, without tlsSecretRef, all with http://
                 schedule:
                   type: string
                   description: The schedule, as five cron fields (minute, hour, day of month, month, day of week) or a macro such as @hourly, @daily or @weekly.
@@ -145,6 +198,22 @@ spec:
                           message: must be a duration such as 100ms, 30s, 5m or 720h
                       description: How far back the archive reaches at least, provided that the retention keeps a backup of that age.
                       default: 168h
+                rehearsal:
+                  type: object
+                  description: Restores a backup in a throwaway Job, starts a member on it and compares its hash. The condition Restorable shows the result.
+                  required:
+                    - schedule
+                  properties:
+                    schedule:
+                      type: string
+                      description: When to rehearse, in the format and the time zone of spec.schedule. The first rehearsal follows the first backup.
+                      maxLength: 128
+                      x-kubernetes-validations:
+                        - rule: self.upperAscii().matches('^(([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)(-(0?[1-9]|1[0-2]|JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/[1-9][0-9]?)?(,([*]|([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT)(-([0-7]|SUN|MON|TUE|WED|THU|FRI|SAT))?)(/[1-9][0-9]?)?)*|@HOURLY|@DAILY|@MIDNIGHT|@WEEKLY|@MONTHLY|@YEARLY|@ANNUALLY)$')
+                          message: schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; set the time zone in spec.timeZone
+              x-kubernetes-validations:
+                - rule: "!has(self.external) || !has(self.archive)"
+                  message: "an archive needs an EtcdCluster: remove archive or external"
             status:
               type: object
               description: The observed state of the schedule.
@@ -204,13 +273,14 @@ spec:
                         description: The name of the EtcdBackup.
                       reason:
                         type: string
-                        description: "Why the backup still exists. Restoring: an EtcdRestore is reading it. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted."
+                        description: "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted."
                         enum:
                           - Restoring
                           - LastVerified
                           - EarlierData
                           - Failed
                           - Deleting
+                          - Rehearsed
                 archive:
                   type: object
                   description: What the archive holds of the cluster's current data.
@@ -239,6 +309,47 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The revisions that were last compacted before the archiver could store them.
+                rehearsal:
+                  type: object
+                  description: The state of the rehearsals.
+                  properties:
+                    nextTime:
+                      type: string
+                      format: date-time
+                      description: When the next rehearsal is due.
+                    backup:
+                      type: string
+                      maxLength: 4096
+                      description: The EtcdBackup of the last rehearsal that ended, whatever its result.
+                    jobUID:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of that rehearsal's Job.
+                lastRehearsal:
+                  type: object
+                  description: The last rehearsal that passed. The retention policy keeps its backup.
+                  required:
+                    - backup
+                    - revision
+                    - time
+                    - seconds
+                  properties:
+                    backup:
+                      type: string
+                      maxLength: 4096
+                      description: The EtcdBackup that was restored.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The revision of that backup.
+                    time:
+                      type: string
+                      format: date-time
+                      description: When the member was ready.
+                    seconds:
+                      type: integer
+                      format: int64
+                      description: The time from the creation of the Job until the member was ready.
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.

@@ -1,7 +1,8 @@
-import type { ClientTls } from "../etcd/snapshot-source.ts";
+import { currentRevision, isLoginRefusal } from "../etcd/external-etcd.ts";
+import type { ClientTls, UserLogin } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
-import { JobError } from "./job-error.ts";
+import { JobError, jobErrorOf } from "./job-error.ts";
 import { uriOf, type StoreFlags } from "./open-store.ts";
 import { runJob, type JobEnvironment } from "./run-job.ts";
 import { takeBackup } from "./take-backup.ts";
@@ -27,6 +28,9 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly alone?: boolean;
   /** Not needed for endpoints without TLS. */
   readonly tls?: ClientTls | undefined;
+  /** Whether the endpoints belong to an etcd that the operator does not run. */
+  readonly external?: boolean;
+  readonly user?: UserLogin | undefined;
   readonly workFolder: string;
 }
 
@@ -34,6 +38,7 @@ export interface BackupUploadFlags extends StoreFlags {
 export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, world) => {
     const { key, backup, backupUid, clusterUid, clusterId, workFolder, peerPort, alone: isAlone = false } = flags;
+    const { external = false } = flags;
     const place = placeOfSnapshotKey(key);
     if (!place || place.backup !== backup || place.clusterUid !== clusterUid) {
       const form = `NAMESPACE/CLUSTER/${clusterUid}/${backup}/snapshot.db`;
@@ -41,25 +46,46 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
     }
     if (flags.endpoints.length === 0 && flags.dataDir === undefined && !flags.fromArchive)
       throw new JobError("InvalidArguments", "--endpoint: specify at least one endpoint");
-    const endpoints = flags.endpoints.map((endpoint) => ({ endpoint, peerUrl: peerUrlOf(endpoint, peerPort) }));
+    const endpoints = flags.endpoints.map((endpoint) => ({
+      endpoint,
+      ...(!external && { peerUrl: peerUrlOf(endpoint, peerPort) }),
+    }));
+    const credentials = { ...(flags.tls && { tls: flags.tls }), ...(flags.user && { user: flags.user }) };
     const manifest = await takeBackup({
       place,
       backupUid,
       endpoints,
       dataFolder: flags.dataDir,
       fromArchive: flags.fromArchive,
-      clusterId,
+      clusterId: clusterId === "" ? undefined : clusterId,
       isAlone,
-      ...(flags.tls && { tls: flags.tls }),
+      ...credentials,
       store: await open(),
       keyFile: flags.encryptionKeyFile,
       workFolder,
       world,
+    }).catch((error: unknown) => {
+      throw external ? ofExternal(error) : error;
     });
+    const sourceRevision = external ? await currentRevision(flags.endpoints, credentials) : undefined;
     // A recipient may have two thousand characters, more than is left in a container's last words.
     const { encryptedFor: _, ...told } = manifest;
-    return { ok: true, command: "backup-upload", ...told, uri: uriOf(flags, key) };
+    return {
+      ok: true,
+      command: "backup-upload",
+      ...told,
+      uri: uriOf(flags, key),
+      ...(sourceRevision !== undefined && { sourceRevision }),
+    };
   });
+}
+
+/** Another attempt with the same credentials would be refused too. */
+function ofExternal(error: unknown): unknown {
+  const { code, message } = jobErrorOf(error);
+  if (code !== "NoHealthyMember" || !isLoginRefusal(message)) return error;
+  const remedy = "spec.external needs the password or the certificate of a user with the role root";
+  return new JobError("LoginRefused", `${message.replaceAll("; take the backup again", "")}: ${remedy}`);
 }
 
 /** On the same host as the client URL, and as secure. */

@@ -7,6 +7,28 @@ import type { JobError } from "./job-error.ts";
 /** kubelet keeps 4096 bytes of a container's last words; the rest of a result takes less than half. */
 const MESSAGE_LENGTH_MAX = 1500;
 
+/** Where kubelet looks for a container's last words unless the pod says otherwise. */
+const TERMINATION_LOG = "/dev/termination-log";
+
+/** What surrounds a command. */
+export interface JobEnvironment {
+  /** A line for whoever reads the log of the pod. */
+  readonly log: (line: string) => void;
+  /** Where the result goes besides the log; the pod's own place for it if undefined. */
+  readonly resultFile?: string | undefined;
+}
+
+/** Reports a command's result in the log and to the kubelet, and returns the exit code. */
+export async function finishJob(
+  disk: Disk,
+  { log, resultFile = TERMINATION_LOG }: JobEnvironment,
+  result: JobResult,
+): Promise<number> {
+  await leaveResult(disk, resultFile, result);
+  log(JSON.stringify(result));
+  return exitCodeOf(result);
+}
+
 /** The result of a failure. */
 export function failedResult({ code, message }: JobError): FailedResult {
   const short = message.length <= MESSAGE_LENGTH_MAX ? message : `${message.slice(0, MESSAGE_LENGTH_MAX)} …`;

@@ -1,22 +1,13 @@
 import { nodeClock } from "../../server/host/node-clock.ts";
 import type { JobResult } from "../types/job-result.ts";
 import { jobErrorOf } from "./job-error.ts";
-import { exitCodeOf, failedResult, leaveResult } from "./job-result.ts";
+import { failedResult, finishJob, type JobEnvironment } from "./job-result.ts";
 import { jobWorld, type JobWorld } from "./job-world.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { openStore, type StoreFlags } from "./open-store.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-/** Where kubelet looks for a container's last words unless the pod says otherwise. */
-const TERMINATION_LOG = "/dev/termination-log";
-
-/** What surrounds a command. */
-export interface JobEnvironment {
-  /** A line for whoever reads the log of the pod. */
-  readonly log: (line: string) => void;
-  /** Where the result goes besides the log; the pod's own place for it if undefined. */
-  readonly resultFile?: string | undefined;
-}
+export type { JobEnvironment };
 
 /** The work of a command. It opens its store when it needs it: what can be known without it is not held up by it. */
 export type Job = (open: () => Promise<ObjectStore>, world: JobWorld) => Promise<JobResult>;
@@ -26,13 +17,8 @@ export type Job = (open: () => Promise<ObjectStore>, world: JobWorld) => Promise
  * last words. Resolves with the exit code.
  */
 export async function runJob(flags: StoreFlags, environment: JobEnvironment, job: Job): Promise<number> {
-  const { log, resultFile = TERMINATION_LOG } = environment;
-  const world = jobWorld(log);
-  const finish = async (result: JobResult): Promise<number> => {
-    await leaveResult(world.disk, resultFile, result);
-    log(JSON.stringify(result));
-    return exitCodeOf(result);
-  };
+  const world = jobWorld(environment.log);
+  const finish = (result: JobResult): Promise<number> => finishJob(world.disk, environment, result);
   const watch = new StallWatch(world, nodeClock, (error) => {
     // The stalled work cannot be canceled, and would keep the process alive.
     void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));

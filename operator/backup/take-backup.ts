@@ -1,10 +1,12 @@
 import { join } from "node:path";
+import { isAtLeast } from "../etcd/external-etcd.ts";
 import {
   findSnapshotSources,
   readSnapshot,
   SnapshotSourceError,
   type ClientTls,
   type SourceEndpoint,
+  type UserLogin,
 } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layout.ts";
@@ -40,6 +42,7 @@ export interface TakeBackupOptions {
   readonly isAlone?: boolean;
   /** What members that take clients with TLS are called with. */
   readonly tls?: ClientTls;
+  readonly user?: UserLogin;
   readonly store: ObjectStore;
   /** With the keys of the store's encryption: nothing leaves in the clear if there is one. */
   readonly keyFile?: string | undefined;
@@ -127,7 +130,7 @@ async function putFile(store: ObjectStore, key: string, { file, sizeBytes }: Spo
 
 /** From the best member that can give one; the next one is asked when it breaks off or arrives damaged. */
 async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapshot> {
-  const { endpoints, dataFolder, clusterId, isAlone, tls, keyFile, workFolder, world } = options;
+  const { endpoints, dataFolder, clusterId, isAlone, tls, user, keyFile, workFolder, world } = options;
   if (dataFolder !== undefined) {
     const { volumeSnapshot } = await import("./volume-snapshot.ts");
     return volumeSnapshot(dataFolder, workFolder, world);
@@ -136,12 +139,15 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     const { rebuildSnapshot } = await import("./archive/rebuild-snapshot.ts");
     return rebuildSnapshot({ store: options.store, keyFile, world }, options.place, options.fromArchive, workFolder);
   }
-  const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls);
+  const sources = await findSnapshotSources(endpoints, isAlone ? "Alone" : "PreferFollower", tls, user);
   const stranger = sources.find((source) => clusterId !== undefined && source.clusterId !== clusterId);
   if (stranger) {
     const sentence = `the members belong to cluster ${stranger.clusterId}, expected ${String(clusterId)}`;
     throw new JobError("Foreign", `${sentence}: the EtcdCluster was re-created; take a backup of the new cluster`);
   }
+  const old = sources.find(({ etcdVersion }) => !isAtLeast(etcdVersion, "3.5"));
+  if (old)
+    throw new JobError("Foreign", `${old.endpoint} runs etcd ${old.etcdVersion}: upgrade it to 3.5 or newer first`);
   const path = join(workFolder, "snapshot.db");
   const failures: string[] = [];
   for (const source of sources) {
@@ -152,7 +158,7 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     world.log(`taking a snapshot of ${source.endpoint}, ${source.isLeader ? "the leader" : "a follower"}`);
     let spooled: SpooledFile | undefined;
     try {
-      spooled = await spool(world.disk, path, readSnapshot(source.endpoint, tls));
+      spooled = await spool(world.disk, path, readSnapshot(source.endpoint, tls, user));
       const name = `the snapshot of ${source.endpoint}`;
       const { facts } = await checkSnapshot(spooled.file, { name, sha256: spooled.sha256 });
       return { source, startedAt, spooled, facts };

@@ -1,14 +1,16 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import type { BackupUploadFlags } from "../backup/backup-upload-command.ts";
 import { addStoreFlags, runWork, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-type Given = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls"> & {
+type Given = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "user"> & {
   readonly endpoint: string;
   readonly peerPort: string;
   readonly tlsFolder?: string;
+  readonly passwordFile?: string;
+  readonly userFile?: string;
 };
 
 /** `kvorum-operator backup-upload`: the work of a backup's first Job. */
@@ -31,16 +33,29 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option("--alone", "take the snapshot even if the member has no quorum")
     .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
+    .option("--external", "the endpoints belong to an etcd that the operator does not run")
+    .option("--password-file <file>", "file with the password for a login")
+    .option("--user-file <file>", "file with the user's name (default: root)")
     .option("--work-folder <dir>", "directory for the temporary copy of the snapshot", WORK_FOLDER)
     .action(async (flags: Given) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");
-      const tls = flags.tlsFolder === undefined ? undefined : filesIn(flags.tlsFolder);
-      await runWork(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls }, terminal);
+      const tls = flags.tlsFolder === undefined ? undefined : filesIn(flags.tlsFolder, flags.external === true);
+      const user = loginOf(flags);
+      await runWork(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls, user }, terminal);
     });
 }
 
-function filesIn(folder: string): NonNullable<BackupUploadFlags["tls"]> {
-  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => readFileSync(join(folder, name)));
+function loginOf({ passwordFile, userFile = "" }: Given): BackupUploadFlags["user"] {
+  if (passwordFile === undefined) return undefined;
+  const read = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
+  return { name: existsSync(userFile) ? read(userFile) : "root", password: read(passwordFile) };
+}
+
+/** An external etcd may need only a CA, or only a certificate. */
+function filesIn(folder: string, areOptional: boolean): NonNullable<BackupUploadFlags["tls"]> {
+  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"]
+    .map((name) => join(folder, name))
+    .map((file) => (areOptional && !existsSync(file) ? undefined : readFileSync(file)));
   return { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }) };
 }

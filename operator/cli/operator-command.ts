@@ -10,6 +10,7 @@ import { addBackupFindCommand } from "./backup-find.ts";
 import { addBackupUploadCommand } from "./backup-upload.ts";
 import { addBackupVerifyCommand } from "./backup-verify.ts";
 import { JobFailed } from "./job-failed.ts";
+import { addRehearseCommand } from "./rehearse.ts";
 import { addRestoreFetchCommand } from "./restore-fetch.ts";
 import { addRunCommand } from "./run-command.ts";
 import type { Terminal } from "./terminal.ts";
@@ -30,6 +31,7 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addBackupFindCommand,
   addRestoreFetchCommand,
   addArchiveCommand,
+  addRehearseCommand,
   addFailpointsCommand,
   addVersionCommand,
 ];

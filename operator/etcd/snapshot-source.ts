@@ -1,12 +1,13 @@
 import { createHash } from "node:crypto";
 import { Client, RpcError } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
+import type { UserLogin } from "../../server/client/login.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/running-member.ts";
 import { memberHealth } from "./member-health.ts";
 import { askingWith, peerRequest } from "./peer-request.ts";
 
-export type { ClientTls } from "../../server/client/client-tls.ts";
+export type { ClientTls, UserLogin };
 
 /** The database's SHA-256 comes last. */
 const TRAILER_BYTES = 32;
@@ -39,10 +40,10 @@ export class SnapshotSourceError extends Error {
   override readonly name = "SnapshotSourceError";
 }
 
-/** An endpoint of a member with its peer URL, which tells the release. */
+/** An endpoint of a member with its peer URL, which tells the release. An external etcd has none. */
 export interface SourceEndpoint {
   readonly endpoint: string;
-  readonly peerUrl: string;
+  readonly peerUrl?: string;
 }
 
 /**
@@ -54,8 +55,9 @@ export async function findSnapshotSources(
   endpoints: readonly SourceEndpoint[],
   preference: SourcePreference,
   tls?: ClientTls,
+  user?: UserLogin,
 ): Promise<readonly SnapshotSource[]> {
-  const looks = await Promise.all(endpoints.map((endpoint) => look(endpoint, tls)));
+  const looks = await Promise.all(endpoints.map((endpoint) => look(endpoint, tls, user)));
   const healthy = looks.flatMap(({ endpoint, health }) =>
     health.kind === "Running" && (preference === "Alone" || (health.healthy && !health.isLearner))
       ? [{ endpoint, member: health }]
@@ -75,10 +77,11 @@ export async function findSnapshotSources(
     .map(({ endpoint, member }) => sourceOf(endpoint, member));
 }
 
-async function look({ endpoint, peerUrl }: SourceEndpoint, tls: ClientTls | undefined) {
-  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
+async function look({ endpoint, peerUrl }: SourceEndpoint, tls: ClientTls | undefined, user: UserLogin | undefined) {
+  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
+  const release = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
   try {
-    return { endpoint, health: await memberHealth({ client, peerUrl, ask: askingWith(peerRequest, tls) }) };
+    return { endpoint, health: await memberHealth({ client, ...release, ask: askingWith(peerRequest, tls) }) };
   } finally {
     client.close();
   }
@@ -100,12 +103,14 @@ function sourceOf(endpoint: string, member: RunningMember): SnapshotSource {
  * The bytes of a snapshot, as `etcdctl snapshot save` writes them to a file, a piece at a time: nothing is gathered. Its
  * SHA-256 is checked on the way; a snapshot that arrives damaged or not in full ends with a SnapshotSourceError.
  */
-export async function* readSnapshot(endpoint: string, tls?: ClientTls): AsyncGenerator<Uint8Array> {
-  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
-  const stream = client.maintenance.snapshot({});
+export async function* readSnapshot(endpoint: string, tls?: ClientTls, user?: UserLogin): AsyncGenerator<Uint8Array> {
+  const client = new Client({ endpoints: [endpoint], ...(tls && { tls }), ...(user && { user }) });
+  let stream: ReturnType<typeof client.maintenance.snapshot> | undefined;
   const check = new TrailerCheck();
-  const patience = new Patience(() => stream.cancel());
+  const patience = new Patience(() => stream?.cancel());
   try {
+    if (user) await client.connect();
+    stream = client.maintenance.snapshot({});
     patience.wait(FIRST_PIECE_TIMEOUT_MS);
     for await (const { blob } of stream) {
       // Only the member's time counts, not that of whoever takes the pieces.

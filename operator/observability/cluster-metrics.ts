@@ -13,6 +13,8 @@ export interface ClusterSample {
   /** Unix time at which the cluster's oldest backup schedule was created. */
   readonly scheduleCreatedSeconds?: number;
   readonly archiveLagSeconds?: number;
+  readonly restorable?: number;
+  readonly lastRehearsalSeconds?: number;
   /** Unix time at which the first of the certificates expires if it is not renewed before. */
   readonly certificateExpirySeconds?: number;
   readonly conditions: readonly ConditionSample[];
@@ -73,6 +75,16 @@ export class ClusterMetrics {
       "kvorum_cluster_archive_lag_seconds",
       "For how long the cluster may have had writes that are not in its archive.",
       (sample) => sample.archiveLagSeconds,
+    );
+    each(
+      "kvorum_cluster_restorable",
+      "The condition Restorable of the cluster's schedules: 1 for True, 0 for False and -1 for Unknown.",
+      (sample) => sample.restorable,
+    );
+    each(
+      "kvorum_cluster_last_rehearsal_timestamp_seconds",
+      "Unix time of the last rehearsal that passed.",
+      (sample) => sample.lastRehearsalSeconds,
     );
     each(
       "kvorum_cluster_certificate_expiry_timestamp_seconds",

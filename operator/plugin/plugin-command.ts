@@ -4,6 +4,7 @@ import { ConnectionError } from "../kube/connection.ts";
 import { isFault, KubeError } from "../kube/kube-error.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addEtcdctl } from "./commands/etcdctl.ts";
+import { addImport } from "./commands/import.ts";
 import { addRecover } from "./commands/recover.ts";
 import { addRenew } from "./commands/renew.ts";
 import { addReport } from "./commands/report.ts";
@@ -21,6 +22,7 @@ const COMMANDS = [
   addBackup,
   addRestore,
   addUndo,
+  addImport,
   addRecover,
   addRestart,
   addRenew,

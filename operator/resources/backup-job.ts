@@ -5,6 +5,7 @@ import { backupJobName, FIELD_MANAGER, LABELS, type CertificatePurpose } from ".
 import { backupCommand, DATA_FOLDER, type BackupTask } from "./backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume } from "./certificate-volume.ts";
 import { TLS_FOLDER } from "./tls-mode.ts";
+import { withExternal } from "./external-access.ts";
 import { jobLimits } from "./job-limits.ts";
 import type { Job, Labels } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
@@ -68,6 +69,10 @@ function workOf({ backup, store, task, cluster, lacksCertificate }: BackupWork):
   if (task.purpose === "upload" && task.claim !== undefined) {
     const command = backupCommand(task, access);
     return { name: task.purpose, command, access: withClaim(access, task.claim), ...(cluster && { cluster }) };
+  }
+  if (task.purpose === "upload" && backup.spec.external) {
+    const external = withExternal(access, backup.spec.external);
+    return { name: task.purpose, command: backupCommand(task, external), access: external };
   }
   const isSecure = task.purpose === "upload" && task.endpoint.startsWith("https:");
   return {

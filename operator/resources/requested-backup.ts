@@ -40,7 +40,12 @@ export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: 
       labels: { [LABELS.cluster]: spec.clusterRef.name, [LABELS.schedule]: metadata.name },
       annotations: { [ANNOTATIONS.scheduledFor]: timestamp(timeMs) },
     }),
-    spec: { clusterRef: spec.clusterRef, storeRef: spec.storeRef, deletionPolicy: "Delete" },
+    spec: {
+      clusterRef: spec.clusterRef,
+      storeRef: spec.storeRef,
+      ...(spec.external && { external: spec.external }),
+      deletionPolicy: "Delete",
+    },
   };
 }
 

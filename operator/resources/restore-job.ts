@@ -39,7 +39,7 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     [LABELS.managedBy]: FIELD_MANAGER,
     [LABELS.cluster]: name,
   };
-  const pod = jobPod(cluster, source, platform);
+  const pod = restorePod(cluster, source, platform);
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -62,7 +62,11 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
  * chooses that image, so it never gets at the store: the operator's own fetches the snapshot. A ServiceAccount is the whole
  * pod's, so where the store needs one, the operator's image does both.
  */
-function jobPod(cluster: EtcdCluster, source: RestoreSource, platform: Platform): PodSpec {
+export function restorePod(
+  cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">,
+  source: RestoreSource,
+  platform: Platform,
+): PodSpec {
   const { metadata, spec, status } = cluster;
   const access = snapshotAccess(source.store, "Read");
   const ofMember = memberResources(spec);

@@ -12,6 +12,9 @@ export interface BackupPlace {
 /** Takes the place of the cluster's UID for a backup from the archive, whose key is fixed before a Job finds the cluster. */
 export const FROM_ARCHIVE_FOLDER = "from-archive";
 
+/** Takes the place of the cluster's UID for a backup of an external etcd. */
+export const EXTERNAL_FOLDER = "external";
+
 const SNAPSHOT = "snapshot.db";
 const MANIFEST = "manifest.json";
 

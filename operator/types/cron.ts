@@ -1,3 +1,5 @@
+import type { Schema } from "./schema.ts";
+
 /** What one value of a cron field looks like, and how the field is called in an error. */
 interface CronField {
   readonly name: string;
@@ -25,3 +27,21 @@ const fieldPattern = ({ value }: CronField): string => {
  * are upper case here; rules match them against the schedule in upper case.
  */
 export const CRON_PATTERN = `^(${CRON_FIELDS.map(fieldPattern).join(" +")}|${CRON_MACROS.map((name) => name.toUpperCase()).join("|")})$`;
+
+const CRON_SCHEDULE = {
+  type: "string",
+  maxLength: 128,
+  "x-kubernetes-validations": [
+    {
+      rule: `self.upperAscii().matches('${CRON_PATTERN}')`,
+      message:
+        "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; set the time zone in spec.timeZone",
+    },
+  ],
+} as const satisfies Schema;
+
+/** The schema of a field that holds a schedule. */
+export function cronSchedule(description: string): typeof CRON_SCHEDULE & { readonly description: string } {
+  const { type, ...rest } = CRON_SCHEDULE;
+  return { type, description, ...rest };
+}

@@ -1,12 +1,14 @@
 import { ARCHIVE, ARCHIVE_STATUS } from "./archive-schema.ts";
 import { CONDITIONS } from "./condition.ts";
-import { CRON_PATTERN } from "./cron.ts";
+import { cronSchedule } from "./cron.ts";
 import { DURATION, DURATION_PATTERN } from "./duration.ts";
+import { EXTERNAL } from "./external-schema.ts";
 import { AGE } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
 import type { CustomResource } from "./object-meta.ts";
 import { referenceTo } from "./reference.ts";
+import { LAST_REHEARSAL, REHEARSAL, REHEARSAL_STATUS } from "./rehearsal-schema.ts";
 import type { FromSchema, InputOf, Schema } from "./schema.ts";
 import { counter, text, time } from "./status-fields.ts";
 
@@ -60,19 +62,10 @@ export const ETCD_BACKUP_SCHEDULE_SPEC = {
   properties: {
     clusterRef: referenceTo("The EtcdCluster to back up."),
     storeRef: referenceTo("The EtcdBackupStore that stores the backups."),
-    schedule: {
-      type: "string",
-      description:
-        "The schedule, as five cron fields (minute, hour, day of month, month, day of week) or a macro such as @hourly, @daily or @weekly.",
-      maxLength: 128,
-      "x-kubernetes-validations": [
-        {
-          rule: `self.upperAscii().matches('${CRON_PATTERN}')`,
-          message:
-            "schedule must be five cron fields (minute hour day-of-month month day-of-week) such as '0 */6 * * *', or @hourly, @daily, @weekly, @monthly, @yearly; set the time zone in spec.timeZone",
-        },
-      ],
-    },
+    external: EXTERNAL,
+    schedule: cronSchedule(
+      "The schedule, as five cron fields (minute, hour, day of month, month, day of week) or a macro such as @hourly, @daily or @weekly.",
+    ),
     timeZone: {
       type: "string",
       description: "The IANA time zone of the schedule, such as Europe/Berlin.",
@@ -112,7 +105,14 @@ export const ETCD_BACKUP_SCHEDULE_SPEC = {
     },
     retention: RETENTION,
     archive: ARCHIVE,
+    rehearsal: REHEARSAL,
   },
+  "x-kubernetes-validations": [
+    {
+      rule: "!has(self.external) || !has(self.archive)",
+      message: "an archive needs an EtcdCluster: remove archive or external",
+    },
+  ],
 } as const satisfies Schema;
 
 /** `EtcdBackupSchedule.status`. */
@@ -153,13 +153,15 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
           reason: {
             type: "string",
             description:
-              "Why the backup still exists. Restoring: an EtcdRestore is reading it. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted.",
-            enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting"],
+              "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted.",
+            enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting", "Rehearsed"],
           },
         },
       },
     },
     archive: ARCHIVE_STATUS,
+    rehearsal: REHEARSAL_STATUS,
+    lastRehearsal: LAST_REHEARSAL,
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -176,8 +178,8 @@ export type EtcdBackupScheduleStatus = FromSchema<typeof ETCD_BACKUP_SCHEDULE_ST
 /** A schedule of backups. */
 export type EtcdBackupSchedule = CustomResource<"EtcdBackupSchedule", EtcdBackupScheduleSpec, EtcdBackupScheduleStatus>;
 
-/** The conditions of a schedule: Ready is False while it cannot begin backups, or the last one failed. Archiving needs `spec.archive`. */
-export type BackupScheduleConditionType = "Ready" | "Archiving";
+/** The conditions of a schedule: Ready is False while it cannot begin backups, or the last one failed. Archiving needs `spec.archive`, and Restorable needs `spec.rehearsal`. */
+export type BackupScheduleConditionType = "Ready" | "Archiving" | "Restorable";
 
 /** The kind as the API server learns it. */
 export const ETCD_BACKUP_SCHEDULE: KindDefinition = {

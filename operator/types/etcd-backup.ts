@@ -1,5 +1,6 @@
 import { FROM_ARCHIVE } from "./archive-schema.ts";
 import { CONDITIONS } from "./condition.ts";
+import { EXTERNAL } from "./external-schema.ts";
 import { AGE } from "./kind.ts";
 import type { KindDefinition } from "./kind.ts";
 import { nameRule } from "./name-rule.ts";
@@ -31,6 +32,7 @@ export const ETCD_BACKUP_SPEC = {
         "If true, reads the member's volume instead of connecting to the member. The backup fails if the member has a pod, so hibernate the cluster first. A recovery takes such backups automatically.",
     },
     fromArchive: FROM_ARCHIVE,
+    external: EXTERNAL,
     storeRef: referenceTo("The EtcdBackupStore that stores the backup."),
     deletionPolicy: {
       type: "string",
@@ -62,6 +64,14 @@ export const ETCD_BACKUP_SPEC = {
       rule: "!has(self.fromArchive) || !has(self.member)",
       message: "fromArchive reads the store and no member: remove member",
     },
+    {
+      rule: "has(self.external) == has(oldSelf.external) && (!has(self.external) || self.external == oldSelf.external)",
+      message: "external is immutable, because a backup runs only once: create another EtcdBackup",
+    },
+    {
+      rule: "!has(self.external) || (!has(self.member) && !has(self.fromArchive))",
+      message: "external reads another etcd: remove member and fromArchive",
+    },
   ],
 } as const satisfies Schema;
 
@@ -81,6 +91,9 @@ export const ETCD_BACKUP_STATUS = {
     clusterID: text("The cluster ID, in hex."),
     clusterUID: text("The UID of the EtcdCluster."),
     revision: counter("The exact revision of the snapshot."),
+    sourceRevision: counter(
+      "For an external etcd, its revision when the backup ended. Writes after status.revision are not in the snapshot.",
+    ),
     raftTerm: counter("The member's Raft term when the snapshot was taken."),
     raftIndex: counter("The index of the last Raft log entry in the snapshot."),
     logTrouble: text("For a fromVolume backup, the reason why the member's latest writes may be missing."),

@@ -102,6 +102,8 @@ export const EVENT_REASONS = {
     meaning: "a scheduled backup was skipped, because another is running or its deadline has passed",
   },
   ArchiveGap: { type: "Warning", meaning: "a compaction removed revisions before the archiver had stored them" },
+  RehearsalPassed: { type: "Normal", meaning: "a rehearsal restored a backup, and a member served it" },
+  RehearsalFailed: { type: "Warning", meaning: "a rehearsal did not pass" },
   BackupDeleted: { type: "Normal", meaning: "a backup was deleted because of the schedule's retention" },
   FinalBackupStarted: { type: "Normal", meaning: "the final backup of a deleted cluster started" },
   RestoreStarted: { type: "Normal", meaning: "a restore started" },

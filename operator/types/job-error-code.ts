@@ -26,6 +26,12 @@ const JOB_ERRORS = {
   VolumeUnreadable: "NeedsPerson",
   /** A disk of the pod that is too small. */
   NoSpace: "NeedsPerson",
+  /** In a rehearsal: the members' memory limit is too small for the backup. */
+  OutOfMemory: "NeedsPerson",
+  /** In a rehearsal: the member does not serve the restored data. */
+  MemberFailed: "NeedsPerson",
+  /** An external etcd refuses the credentials. */
+  LoginRefused: "NeedsPerson",
   /** The Job has moved no data for a long time. */
   Stalled: "MayPass",
   InvalidArguments: "NeedsPerson",

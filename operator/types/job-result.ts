@@ -4,12 +4,25 @@ import type { RestoredMarker } from "./restored-marker.ts";
 
 /** What a Job says at its end, for the controller, which reads it from the pod's status and needs no other right. */
 export type JobResult =
-  | ({ readonly ok: true; readonly command: "backup-upload"; readonly uri: string } & Manifest)
+  | ({
+      readonly ok: true;
+      readonly command: "backup-upload";
+      readonly uri: string;
+      readonly sourceRevision?: number;
+    } & Manifest)
   | ({ readonly ok: true; readonly command: "backup-verify" } & VerifyResult)
   | { readonly ok: true; readonly command: "backup-delete"; readonly key: string }
   | ({ readonly ok: true; readonly command: "backup-find" } & FoundBackup)
   | ({ readonly ok: true; readonly command: "restore-fetch" } & RestoreResult)
+  | ({ readonly ok: true; readonly command: "rehearse" } & RehearsalPassed)
   | FailedResult;
+
+/** A backup that was restored, has the right hash, and was served by a member. */
+export interface RehearsalPassed {
+  readonly revision: number;
+  readonly readyAt: string;
+  readonly warning?: string;
+}
 
 /** A stored snapshot that is intact. */
 export interface VerifyResult {

@@ -21,6 +21,8 @@ export const LABELS = {
   authorityOf: "kvorum.io/authority-of",
   /** The same on a Secret with a certificate that is ready to use. */
   certificateOf: "kvorum.io/certificate-of",
+  /** On a Secret, with the value "true": its credentials may be sent to an etcd that the operator does not run. */
+  externalEtcd: "kvorum.io/external-etcd",
   /** On a namespace, with the value "true": its pods reach the metrics of clusters that name nobody for that. */
   monitoring: "kvorum.io/monitoring",
   /** The EtcdBackup that a Job belongs to. */
@@ -42,6 +44,9 @@ export const RESTORE_COMPONENT = "restore";
 
 /** The component of an archiver's Deployment and pod. */
 export const ARCHIVER_COMPONENT = "archiver";
+
+/** The component of a rehearsal's Job and pod. */
+export const REHEARSAL_COMPONENT = "rehearsal";
 
 /** The container that fetches the snapshot for such a Job, before the one of the Job's own name makes the data. */
 export const FETCH_CONTAINER = "fetch";
@@ -93,6 +98,8 @@ export const ANNOTATIONS = {
   snapshot: "kvorum.io/snapshot",
   /** On an EtcdBackup that a schedule took out of turn: why its archive needed it. */
   takenFor: "kvorum.io/taken-for",
+  /** On the Job of a rehearsal: the EtcdBackup that it restores. */
+  rehearsalOf: "kvorum.io/rehearsal-of",
   /** On an EtcdBackup: the time of the schedule that it was made for, as RFC 3339. */
   scheduledFor: "kvorum.io/scheduled-for",
 } as const;
@@ -285,6 +292,11 @@ export function archiverName(schedule: string): string {
 /** The labels that select the pods of a schedule's archiver. */
 export function archiverSelector(schedule: string): Readonly<Record<string, string>> {
   return { [LABELS.name]: "kvorum", [LABELS.component]: ARCHIVER_COMPONENT, [LABELS.schedule]: schedule };
+}
+
+/** Name of the Job of a schedule's rehearsal. */
+export function rehearsalJobName(schedule: string): string {
+  return `${schedule}-rehearsal`;
 }
 
 /** Name of the last backup of a cluster that is being deleted; of its own for each life of a cluster's name. */

@@ -36,6 +36,8 @@ import { otherTools } from "./scenarios/other-tools.ts";
 import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { pointInTime } from "./scenarios/point-in-time.ts";
+import { importEtcd } from "./scenarios/import-etcd.ts";
+import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
@@ -113,6 +115,8 @@ export const ALL: readonly Scenario[] = [
   apiServerDown,
   restoreInPlace,
   pointInTime,
+  rehearseRestores,
+  importEtcd,
   otherTools,
   shrinkBehindService,
 ];

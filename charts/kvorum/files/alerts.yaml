@@ -171,6 +171,28 @@ groups:
           description: Recent writes cannot be restored. The condition Archiving of the cluster's EtcdBackupSchedule names the cause.
           runbook_url: docs/operator/point-in-time.md#when-the-archive-is-behind
 
+      - alert: KvorumBackupNotRestorable
+        expr: min by (namespace, cluster) (kvorum_cluster_restorable) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: A backup of EtcdCluster {{ $labels.cluster }} cannot be restored.
+          description: The condition Restorable of the cluster's EtcdBackupSchedule names the backup and the cause.
+          runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
+
+      - alert: KvorumRehearsalOverdue
+        expr: |
+          min by (namespace, cluster) (kvorum_cluster_restorable) == -1
+          or time() - max by (namespace, cluster) (kvorum_cluster_last_rehearsal_timestamp_seconds) > 32 * 86400
+        for: 26h
+        labels:
+          severity: warning
+        annotations:
+          summary: The backups of EtcdCluster {{ $labels.cluster }} are not being rehearsed.
+          description: The condition Restorable of the cluster's EtcdBackupSchedule says why no rehearsal has a result.
+          runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
+
       # A CA rotation may delay a renewal until 30 days before expiry.
       - alert: KvorumCertificateExpiresSoon
         expr: kvorum_cluster_certificate_expiry_timestamp_seconds - time() < 28 * 86400

@@ -11,6 +11,7 @@ import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
 import { BY_BACKUP } from "./backup-indexes.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
+import { externalSource } from "./external-source.ts";
 import { clusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { observeJob } from "../observe-job.ts";
@@ -24,18 +25,20 @@ type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
 /** Builds the observation that `backupStep` decides on, from the informer caches. */
 export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
-  const { clusterRef, member, fromVolume, fromArchive } = backup.spec;
+  const { clusterRef, member, fromVolume, fromArchive, external } = backup.spec;
   const { name } = clusterRef;
   const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
   const store = storeOf(world, backup);
   return {
     nowMs: world.clock.unixMs(),
     backup,
-    source: fromArchive
-      ? ARCHIVE_SOURCE
-      : fromVolume === true
-        ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
-        : backupSource(name, cluster, member),
+    source: external
+      ? await externalSource(world, backup, external)
+      : fromArchive
+        ? ARCHIVE_SOURCE
+        : fromVolume === true
+          ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
+          : backupSource(name, cluster, member),
     hasStore: store !== undefined,
     isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
     upload: await outcomeOf(world, backup, "upload"),

@@ -19,6 +19,7 @@ import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
+import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule } from "./schedule-observation.ts";
 
 /** An archiver's state causes no watch event. */
@@ -26,7 +27,7 @@ const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
 
 /**
  * Reconciles EtcdBackupSchedules: creates an EtcdBackup when one is due, one at a time, deletes the backups that
- * exceed the retention policy, and runs the archiver.
+ * exceed the retention policy, and runs the archiver and the rehearsals.
  */
 export class EtcdBackupScheduleController {
   readonly #world: ControllerWorld;
@@ -46,20 +47,29 @@ export class EtcdBackupScheduleController {
     const archiver = await reconcileArchiver(this.#world, observed);
     const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
     if (cause !== undefined) await this.#begin(extraBackup(schedule, observed.nowMs, cause));
+    const { report, againMs } = await reconcileRehearsal(this.#world, observed);
     // Once more: the backup that has just been made is active.
     const status = scheduleStatus(
       { ...observeSchedule(this.#world, schedule), times: observed.times },
       decision,
       archiver,
+      report,
     );
     const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     const lastGap = status.archive?.lastGap;
     if (lastGap !== undefined && lastGap !== schedule.status?.archive?.lastGap)
       this.#emit(written, "ArchiveGap", `a compaction overtook the archiver, so the archive lacks ${lastGap}`);
-    await this.#retain(written, observed);
+    if (report && report.rehearsal.jobUID !== schedule.status?.rehearsal?.jobUID)
+      this.#emit(
+        written,
+        report.condition.status === "True" ? "RehearsalPassed" : "RehearsalFailed",
+        report.condition.message,
+      );
+    // Observed again, because a rehearsal may have begun.
+    await this.#retain(written, observeSchedule(this.#world, written));
     const pollMs = isTrue(status.conditions, "Archiving") ? ARCHIVER_POLL_MS.archiving : ARCHIVER_POLL_MS.otherwise;
-    return { requeueAfterMs: Math.min(untilNextLookMs(observed), archiver ? pollMs : Infinity) };
+    return { requeueAfterMs: Math.min(untilNextLookMs(observed), archiver ? pollMs : Infinity, againMs) };
   }
 
   async #begin(wanted: RequestedBackup): Promise<void> {

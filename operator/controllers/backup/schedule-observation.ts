@@ -4,9 +4,11 @@ import { endedBackup, outcomeOf } from "../../plan/backup/ended-backup.ts";
 import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import { ANNOTATIONS } from "../../types/names.ts";
+import { ANNOTATIONS, rehearsalJobName } from "../../types/names.ts";
 import { BY_BACKUP, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import type { ControllerWorld } from "../controller-world.ts";
+import { ownObject } from "../own-object.ts";
+import type { StoredJob } from "./backup-job-outcome.ts";
 import { scheduleTimes } from "./schedule-times.ts";
 
 /** Observes an EtcdBackupSchedule from the informer caches: its due times and the backups that it has created. */
@@ -21,6 +23,8 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
   const { spec, status } = schedule;
   const isImmediate =
     spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
+  const rehearsing = rehearsalJobOf(world, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
+  const rehearsed = [rehearsing, status?.lastRehearsal?.backup];
   return {
     nowMs,
     schedule,
@@ -30,10 +34,18 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
     active: backups
       .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
       .map(({ metadata }) => metadata.name),
-    ended: backups.flatMap((backup) => endedBackup(backup, isInUse(world, backup)) ?? []),
+    ended: backups
+      .flatMap((backup) => endedBackup(backup, isInUse(world, backup)) ?? [])
+      .map((each) => (rehearsed.includes(each.name) ? { ...each, isRehearsed: true } : each)),
     backups,
     obstacle: obstacleOf(world, schedule),
   };
+}
+
+/** The Job of a schedule's rehearsal, if it has one. */
+export function rehearsalJobOf({ informers }: ControllerWorld, schedule: EtcdBackupSchedule): StoredJob | undefined {
+  const { name, namespace } = schedule.metadata;
+  return ownObject(schedule, informers.jobs.get(keyText({ namespace, name: rehearsalJobName(name) })));
 }
 
 function timesOf({ metadata, spec, status }: EtcdBackupSchedule, isImmediate: boolean, nowMs: number): ScheduleTimes {
@@ -77,7 +89,7 @@ function obstacleOf(
 ): ObservedSchedule["obstacle"] {
   const { clusterRef, storeRef } = spec;
   const cluster = informers.clusters.get(keyText({ namespace, name: clusterRef.name }));
-  if (!cluster || cluster.metadata.deletionTimestamp !== undefined) {
+  if (!spec.external && (!cluster || cluster.metadata.deletionTimestamp !== undefined)) {
     const message = `EtcdCluster ${clusterRef.name} does not exist in namespace ${namespace}`;
     return { reason: "ClusterNotFound", message };
   }

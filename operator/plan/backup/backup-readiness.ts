@@ -32,7 +32,7 @@ export interface BackupReadiness {
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: BackupsOfCluster): BackupReadiness {
   // A backup from the archive is new by its date and old by its data, and fails if its target is wrong.
   const own = backups.filter(
-    ({ spec, status }) => !spec.fromArchive && (status?.clusterUID ?? clusterUid) === clusterUid,
+    ({ spec, status }) => !spec.fromArchive && !spec.external && (status?.clusterUID ?? clusterUid) === clusterUid,
   );
   const success = newest(own.flatMap(successOf));
   const failure = newest(own.flatMap(failureOf));

@@ -78,7 +78,7 @@ export function failedStatus(
 
 /** A backup that is stored; its Job has read it back before it said so. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
-  const { revision, sizeBytes, uri, logTrouble, note } = result;
+  const { revision, sizeBytes, uri, logTrouble, note, sourceRevision } = result;
   const lack = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
   const stored = `revision ${String(revision)} (${String(sizeBytes)} bytes) is stored as ${uri}`;
   const updates: readonly Update[] = [
@@ -92,6 +92,7 @@ export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: nu
     clusterID: result.clusterID,
     clusterUID: result.clusterUID,
     revision,
+    ...(sourceRevision !== undefined && { sourceRevision }),
     raftTerm: result.raftTerm,
     raftIndex: result.raftIndex,
     ...(logTrouble !== undefined && { logTrouble }),

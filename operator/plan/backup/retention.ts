@@ -10,6 +10,8 @@ export interface EndedBackup {
   readonly endedMs: number;
   /** Whether a restore reads it at the moment. */
   readonly isInUse: boolean;
+  /** Whether it is being rehearsed, or was the last to pass a rehearsal. */
+  readonly isRehearsed?: boolean;
 }
 
 /** A schedule's retention policy. A backup that exceeds either limit is deleted. */
@@ -41,13 +43,13 @@ function beyondInLife(ordered: readonly EndedBackup[], retention: Retention, now
     rank >= (retention.keepLast ?? Infinity) || nowMs - backup.endedMs >= (retention.maxAgeMs ?? Infinity);
   return [ordered.filter(succeeded), ordered.filter((backup) => !succeeded(backup))]
     .flatMap((class_) => class_.filter(isBeyond))
-    .filter((backup) => backup !== treasure && !backup.isInUse);
+    .filter((backup) => backup !== treasure && !backup.isInUse && backup.isRehearsed !== true);
 }
 
 /** A backup that stays although a user who counts the newest successful ones would not expect it. */
 export interface RetainedBackup {
   readonly name: string;
-  readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed";
+  readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed" | "Rehearsed";
 }
 
 /** The backups that `beyondRetention` spares in addition to the successful ones within the bounds, newest first. */
@@ -64,6 +66,7 @@ export function retainedBeyond(
   const reasonFor = (backup: EndedBackup): RetainedBackup["reason"] => {
     if (backup.isInUse) return "Restoring";
     if (!succeeded(backup)) return "Failed";
+    if (backup.isRehearsed === true) return "Rehearsed";
     return backup.life === successes[0]?.life ? "LastVerified" : "EarlierData";
   };
   return staying

@@ -1,4 +1,4 @@
-import { findCondition, setCondition, timestamp, type ConditionUpdate } from "../../types/condition.ts";
+import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import {
   RETAINED_MAX,
   type BackupScheduleConditionType,
@@ -8,6 +8,7 @@ import { archiveStatus, type ObservedArchiver } from "./archive-status.ts";
 import type { ScheduleDecision } from "./backup-schedule.ts";
 import { clipped } from "./status-message.ts";
 import { retentionOf, type ObservedSchedule } from "./observed-schedule.ts";
+import type { RehearsalReport } from "./rehearsal.ts";
 import { retainedBeyond } from "./retention.ts";
 
 type Ready = Omit<ConditionUpdate<BackupScheduleConditionType>, "type">;
@@ -20,6 +21,7 @@ export function scheduleStatus(
   observed: ObservedSchedule,
   decision: ScheduleDecision,
   archiver?: ObservedArchiver,
+  rehearsals?: RehearsalReport,
 ): EtcdBackupScheduleStatus {
   const { nowMs, schedule, times, begunMs, active, ended, backups } = observed;
   const { metadata, status } = schedule;
@@ -35,7 +37,8 @@ export function scheduleStatus(
   const ready = { type: "Ready" as const, ...readiness(observed, ended) };
   const retained = retainedOf(observed);
   const archiving = archiver && archiveStatus(schedule, archiver, nowMs);
-  const conditions = setCondition(status?.conditions, ready, generation, nowMs);
+  const updates = [ready, archiving?.condition, rehearsals?.condition].filter((update) => update !== undefined);
+  const kept = (status?.conditions ?? []).filter(({ type }) => updates.some((update) => update.type === type));
   return {
     observedGeneration: generation,
     ...(last !== undefined && { lastScheduleTime: last }),
@@ -45,9 +48,12 @@ export function scheduleStatus(
     active: active.slice(0, ACTIVE_MAX).map((name) => ({ name })),
     ...(retained.length > 0 && { retained }),
     ...(archiving && { archive: archiving.archive }),
-    conditions: archiving
-      ? setCondition(conditions, archiving.condition, generation, nowMs)
-      : conditions.filter(({ type }) => type !== "Archiving"),
+    ...(rehearsals && { rehearsal: rehearsals.rehearsal }),
+    ...(rehearsals?.lastRehearsal && { lastRehearsal: rehearsals.lastRehearsal }),
+    conditions: updates.reduce<readonly Condition[]>(
+      (known, update) => setCondition(known, update, generation, nowMs),
+      kept,
+    ),
   };
 }
 

@@ -37,7 +37,8 @@ export function addBackup(program: Command, open: OpenSession): void {
   });
 }
 
-function backupProgress({ status = {} }: EtcdBackup): Progress {
+/** How far an EtcdBackup is. */
+export function backupProgress({ status = {} }: EtcdBackup): Progress {
   const { phase, message = "", revision = 0, sizeBytes = 0, uri = "" } = status;
   if (phase === undefined) return { state: "Running", message: NOT_SEEN };
   if (phase === "Failed") return { state: "Failed", message: `the backup failed: ${message}` };

@@ -14,7 +14,7 @@ import { parsePoint, pointText, type PointInTime } from "../point-in-time.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 
-const RESTORE_NAME_MAX = 63;
+export const RESTORE_NAME_MAX = 63;
 const SUFFIX = "-restored";
 
 interface Flags extends ChangeFlags {
@@ -131,7 +131,8 @@ function lossOf({ metadata: { name }, status }: EtcdCluster, backup: EtcdBackup 
   return `This replaces the data of ${name} with ${what}. ${lost} ${outage}`;
 }
 
-function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
+/** How far an EtcdRestore is. */
+export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   const { phase, message = "", restoredRevision = 0 } = status;
   if (phase === undefined) return { state: "Running", message: NOT_SEEN };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };

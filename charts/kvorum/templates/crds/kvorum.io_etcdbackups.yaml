@@ -92,6 +92,59 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.time) || !has(self.revision)"
                       message: set fromArchive.time or fromArchive.revision, not both
+                external:
+                  type: object
+                  description: Takes the snapshot from an etcd of version 3.5 or newer that the operator does not run. clusterRef is then only the name under which the store keeps it.
+                  required:
+                    - endpoints
+                  properties:
+                    endpoints:
+                      type: array
+                      description: The client URLs, with their ports, such as http://etcd.shop.svc:2379.
+                      minItems: 1
+                      maxItems: 9
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        maxLength: 300
+                        pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}/?$
+                    userSecretRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: A Secret with the password of a user who has the role root. Its key username names the user, who is root by default. The Secret needs the label kvorum.io/external-etcd=true.
+                    passwordKey:
+                      type: string
+                      description: The key of the password in that Secret.
+                      default: password
+                      maxLength: 253
+                      pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                    tlsSecretRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: A Secret with the CA in ca.crt, a client certificate in tls.crt and tls.key, or both. The Secret needs the label kvorum.io/external-etcd=true.
+                  x-kubernetes-validations:
+                    - rule: self.endpoints.all(e, e.startsWith('https:')) || (!has(self.tlsSecretRef) && self.endpoints.all(e, e.startsWith('http:')))
+                      message: external.endpoints must all begin with https://, or, without tlsSecretRef, all with http://
                 storeRef:
                   type: object
                   required:
@@ -124,6 +177,10 @@ spec:
                   message: "fromArchive is immutable, because a backup runs only once: create another EtcdBackup"
                 - rule: "!has(self.fromArchive) || !has(self.member)"
                   message: "fromArchive reads the store and no member: remove member"
+                - rule: has(self.external) == has(oldSelf.external) && (!has(self.external) || self.external == oldSelf.external)
+                  message: "external is immutable, because a backup runs only once: create another EtcdBackup"
+                - rule: "!has(self.external) || (!has(self.member) && !has(self.fromArchive))"
+                  message: "external reads another etcd: remove member and fromArchive"
             status:
               type: object
               description: The observed state of the backup.
@@ -157,6 +214,10 @@ spec:
                   type: integer
                   format: int64
                   description: The exact revision of the snapshot.
+                sourceRevision:
+                  type: integer
+                  format: int64
+                  description: For an external etcd, its revision when the backup ended. Writes after status.revision are not in the snapshot.
                 raftTerm:
                   type: integer
                   format: int64

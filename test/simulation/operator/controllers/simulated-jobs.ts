@@ -39,6 +39,8 @@ export class SimulatedJobs {
   isFetchDamaged = false;
   /** What a Job that reads a volume fails with. */
   volumeFailure: "VolumeUnreadable" | "StoreRefused" | undefined;
+  /** What a rehearsal fails with. */
+  rehearsalFailure: string | undefined;
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -96,6 +98,11 @@ export class SimulatedJobs {
 
   /** Fills the volume that it has mounted, unless a member's data are there, or makes other data beside them. */
   #restore({ volumes, containers }: JobSpec["template"]["spec"]): Said {
+    if (containers[0].command.includes("rehearse")) {
+      if (this.rehearsalFailure !== undefined)
+        return { ok: false, error: { code: this.rehearsalFailure, message: "the cause", retryable: false } };
+      return { ok: true, command: "rehearse", revision: 900, readyAt: new Date(this.#nowMs()).toISOString() };
+    }
     if (this.isFetchDamaged) {
       const error = { code: "Damaged", message: "the snapshot is damaged: page 7", retryable: false };
       return { ok: false, command: "restore-fetch", error };

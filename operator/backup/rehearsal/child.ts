@@ -1,0 +1,54 @@
+import { spawn } from "node:child_process";
+import { join } from "node:path";
+import { JobError } from "../job-error.ts";
+
+/** How much of a program's output is kept. */
+const TAIL_LENGTH = 8192;
+
+/** The remedy for every lack of memory in a rehearsal. */
+export const MORE_MEMORY = "raise the memory limit in the cluster's spec.resources";
+
+/** How a program ended. */
+export interface Ending {
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+  /** The end of its output. */
+  readonly output: string;
+}
+
+/** One of Kvorum's programs, running. Each step of a rehearsal is a process, so that none keeps memory from the next. */
+export interface Child {
+  readonly ended: Promise<Ending>;
+  kill(): void;
+}
+
+/** Starts a program from `folder`, and passes its output on to the log. */
+export function startChild(folder: string, name: string, args: readonly string[], log: (line: string) => void): Child {
+  const child = spawn(join(folder, name), args, { stdio: ["ignore", "pipe", "pipe"] });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      output = (output + text).slice(-TAIL_LENGTH);
+      log(text.trimEnd());
+    });
+  }
+  const ended = new Promise<Ending>((resolve, reject) => {
+    child.once("error", reject).once("close", (code, signal) => resolve({ code, signal, output }));
+  });
+  return { ended, kill: () => void child.kill("SIGKILL") };
+}
+
+/** The last line that a program printed. */
+export function lastLine({ output }: Ending): string {
+  return output.trimEnd().split("\n").at(-1) ?? "";
+}
+
+/** Why a step ended early. With cgroup v1, the kernel kills only the largest process of a container that is out of memory. */
+export function failureOf(step: string, ending: Ending): JobError {
+  if (ending.signal === "SIGKILL" || /heap out of memory|does not fit in memory/.test(ending.output))
+    return new JobError("OutOfMemory", `${step} ran out of memory: ${MORE_MEMORY}`);
+  return new JobError(
+    "MemberFailed",
+    `${step} ended with ${ending.signal ?? `exit code ${String(ending.code)}`}: ${lastLine(ending)}`,
+  );
+}

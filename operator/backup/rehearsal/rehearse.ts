@@ -1,0 +1,114 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { peerRequest } from "../../etcd/peer-request.ts";
+import { parseJobResult, type RehearsalPassed } from "../../types/job-result.ts";
+import { JobError } from "../job-error.ts";
+import { failureOf, lastLine, MORE_MEMORY, startChild, type Child } from "./child.ts";
+
+const MEMBER = "rehearsal";
+const POLL_MS = 200;
+const REQUEST_TIMEOUT_MS = 10_000;
+/** Six times what the largest store in the sizing table needs. */
+const START_LIMIT_MS = 3_600_000;
+
+/** What `kvorum-operator rehearse` is told. */
+export interface RehearseOptions {
+  /** The folder of Kvorum's programs. */
+  readonly programs: string;
+  readonly store: string;
+  readonly key: string;
+  readonly dataDir: string;
+  readonly revision: number;
+  readonly hashKv: number;
+  readonly clientPort: number;
+  readonly peerPort: number;
+  readonly serverFlags: readonly string[];
+}
+
+type Start = (program: string, args: readonly string[]) => Child;
+
+/** Restores a snapshot, compares its hash and starts a member on it. Throws a JobError that names the cause of a failure. */
+export async function rehearse(options: RehearseOptions, log: (line: string) => void): Promise<RehearsalPassed> {
+  const start: Start = (program, args) => startChild(options.programs, program, args, log);
+  await restore(start, options);
+  // A running member revokes leases, and may require a login.
+  await compareHash(start, options);
+  const warning = await tryMember(start, options);
+  return { revision: options.revision, readyAt: new Date().toISOString(), ...(warning !== undefined && { warning }) };
+}
+
+async function restore(start: Start, { store, key, dataDir }: RehearseOptions): Promise<void> {
+  const member = [`--cluster-uid=${MEMBER}`, `--seed-pod=${MEMBER}`, `--pod=${MEMBER}`, "--peer-host-suffix=invalid"];
+  const args = [
+    "restore-fetch",
+    `--store=${store}`,
+    `--key=${key}`,
+    `--data-dir=${dataDir}`,
+    `--result-file=${dataDir}/none`,
+    ...member,
+  ];
+  const ending = await start("kvorum-operator", args).ended;
+  const result = parseJobResult(ending.output);
+  if (result?.ok === false) throw new JobError(result.error.code, result.error.message);
+  if (ending.code !== 0) throw failureOf("the restore", ending);
+}
+
+async function compareHash(start: Start, { dataDir, revision, hashKv }: RehearseOptions): Promise<void> {
+  const ending = await start("etcdutl", ["hashkv", dataDir, "--write-out=json"]).ended;
+  if (ending.code !== 0) throw failureOf("hashing the restored data", ending);
+  const { hash, hashRevision } = JSON.parse(lastLine(ending)) as {
+    readonly hash: number;
+    readonly hashRevision: number;
+  };
+  if (hash === hashKv && hashRevision === revision) return;
+  const found = `the restored data have the hash ${String(hash)} at revision ${String(hashRevision)}`;
+  throw new JobError("Damaged", `${found}, but the backup recorded ${String(hashKv)} at revision ${String(revision)}`);
+}
+
+/** Returns a warning if the member serves but would refuse writes. */
+async function tryMember(
+  start: Start,
+  { dataDir, clientPort, peerPort, serverFlags }: RehearseOptions,
+): Promise<string | undefined> {
+  const url = `http://127.0.0.1:${String(clientPort)}`;
+  const urls = [
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    `--listen-peer-urls=http://127.0.0.1:${String(peerPort)}`,
+  ];
+  const member = start("etcd", [`--name=${MEMBER}`, `--data-dir=${dataDir}`, ...urls, ...serverFlags]);
+  const get = (path: string): Promise<{ readonly status: number; readonly text: string }> =>
+    peerRequest(url + path, { timeoutMs: REQUEST_TIMEOUT_MS }).catch((error: unknown) => ({
+      status: 0,
+      text: (error as Error).message,
+    }));
+  try {
+    for (const limit = performance.now() + START_LIMIT_MS; ;) {
+      const ending = await Promise.race([member.ended, sleep(POLL_MS)]);
+      if (ending) throw failureOf("the member", ending);
+      const [ready, health] = [await get("/readyz"), await get("/health")];
+      if (health.text.includes("ALARM CORRUPT"))
+        throw new JobError(
+          "Damaged",
+          "the snapshot has the alarm CORRUPT, so a restored cluster would refuse all requests",
+        );
+      const metrics = ready.status === 200 ? await get("/metrics") : ready;
+      if (metrics.status === 200) return writeRefusal(metrics.text, health.text);
+      if (performance.now() > limit)
+        throw new JobError("MemberFailed", `the member was not ready after an hour: ${ready.text}`);
+    }
+  } finally {
+    member.kill();
+    await member.ended;
+  }
+}
+
+function writeRefusal(metrics: string, health: string): string | undefined {
+  const value = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, "m").exec(metrics)?.[1]);
+  if (value("kvorum_index_memory_bytes") >= value("kvorum_index_memory_limit_bytes"))
+    throw new JobError(
+      "OutOfMemory",
+      `the key index exceeds its memory limit, so the member would refuse writes: ${MORE_MEMORY}`,
+    );
+  if (!health.includes("ALARM NOSPACE")) return undefined;
+  return "The snapshot has the alarm NOSPACE, so a restored cluster refuses writes until the alarm is disarmed";
+}

@@ -1,0 +1,49 @@
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Command } from "commander";
+import { nodeDisk } from "../../server/host/disk/node-disk.ts";
+import type { RehearseOptions } from "../backup/rehearsal/rehearse.ts";
+import type { JobEnvironment } from "../backup/run-job.ts";
+import { PORTS } from "../types/names.ts";
+import { runWork } from "./store-flags.ts";
+import type { Terminal } from "./terminal.ts";
+
+type Given = Omit<RehearseOptions, "programs" | "serverFlags">;
+
+/** `kvorum-operator rehearse`: the work of a rehearsal's Job, after the snapshot has been fetched. */
+export function addRehearseCommand(program: Command, terminal: Terminal): void {
+  program
+    .command("rehearse")
+    .description("restore a fetched snapshot, compare its hash, and start a member on it")
+    .argument("[server-flags...]", "flags of the member, after --")
+    .requiredOption("--store <url>", "file:// URL of the directory with the snapshot")
+    .requiredOption("--key <key>", "key of the snapshot")
+    .requiredOption("--data-dir <dir>", "empty directory for the data")
+    .requiredOption("--revision <number>", "revision of the backup", Number)
+    .requiredOption("--hash-kv <number>", "HashKV of the backup", Number)
+    .option("--client-port <port>", "loopback port for the member's clients", Number, PORTS.client)
+    .option("--peer-port <port>", "loopback port for the member's peers", Number, PORTS.peer)
+    .option("--result-file <file>", "file that receives the result (default: the container's termination message)")
+    .action(async (serverFlags: readonly string[], flags: Given) => {
+      const programs = programFolder();
+      await runWork(work, { ...flags, programs, serverFlags }, terminal);
+    });
+}
+
+/** `dist/bin`. The image starts a program there, and the package starts a bundle in another folder of `dist`. */
+function programFolder(): string {
+  for (let folder = dirname(process.argv[1] ?? ""); folder !== dirname(folder); folder = dirname(folder))
+    if (existsSync(join(folder, "bin/etcdutl"))) return join(folder, "bin");
+  throw new Error('Kvorum\'s programs were not found: run "npm run build", and start dist/bin/kvorum-operator');
+}
+
+async function work(options: RehearseOptions, environment: JobEnvironment): Promise<number> {
+  const { rehearse } = await import("../backup/rehearsal/rehearse.ts");
+  const { jobErrorOf } = await import("../backup/job-error.ts");
+  const { failedResult, finishJob } = await import("../backup/job-result.ts");
+  const result = await rehearse(options, environment.log).then(
+    (passed) => ({ ok: true, command: "rehearse", ...passed }) as const,
+    (error: unknown) => failedResult(jobErrorOf(error)),
+  );
+  return finishJob(nodeDisk, environment, result);
+}

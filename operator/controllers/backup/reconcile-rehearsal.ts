@@ -1,0 +1,119 @@
+import { deleteObject } from "../../kube/delete-object.ts";
+import { jobKind } from "../../kube/kinds.ts";
+import { keyText } from "../../kube/object-key.ts";
+import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
+import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
+import {
+  backupToRehearse,
+  isRehearsalDue,
+  jobReport,
+  pendingReport,
+  type RehearsalReport,
+} from "../../plan/backup/rehearsal.ts";
+import { rehearsalJob, type RehearsalWork } from "../../resources/rehearsal-job.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import { ETCD_CLUSTER_SPEC } from "../../types/etcd-cluster-spec.ts";
+import { ANNOTATIONS, LABELS } from "../../types/names.ts";
+import { withDefaults } from "../../types/schema-defaults.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { createJob } from "../create-job.ts";
+import { BY_CLUSTER } from "../informers.ts";
+import { observeJob } from "../observe-job.ts";
+import { ownObject } from "../own-object.ts";
+import { isRefusal } from "../refusal-of.ts";
+import { storeOf } from "./backup-observation.ts";
+import { rehearsalJobOf } from "./schedule-observation.ts";
+import { scheduleTimes } from "./schedule-times.ts";
+
+/** A Job's progress does not queue its schedule. */
+const JOB_POLL_MS = 3000;
+const OBSTACLE_POLL_MS = 30_000;
+
+/** What to write into the status, and when to reconcile again. */
+export interface RehearsalResult {
+  readonly report?: RehearsalReport;
+  readonly againMs: number;
+}
+
+/** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
+export async function reconcileRehearsal(world: ControllerWorld, observed: ObservedSchedule): Promise<RehearsalResult> {
+  const { schedule, nowMs } = observed;
+  const { metadata, spec, status } = schedule;
+  const job = rehearsalJobOf(world, schedule);
+  const isUnwanted = !spec.rehearsal || job?.metadata.uid === status?.rehearsal?.jobUID;
+  if (job && isUnwanted && job.metadata.deletionTimestamp === undefined)
+    await deleteObject(world.client, jobKind, job, "same-object", { propagation: "Foreground" });
+  if (!spec.rehearsal) return { againMs: Infinity };
+
+  const times = scheduleTimes({ ...spec.rehearsal, timeZone: spec.timeZone }, nowMs, nowMs);
+  if (times.kind === "Invalid") {
+    const message = times.problem.replace("spec.schedule", "spec.rehearsal.schedule");
+    return { report: pendingReport(schedule, nowMs, { reason: "InvalidSchedule", message }), againMs: Infinity };
+  }
+  const { nextMs } = times;
+  if (job && !isUnwanted) {
+    const pods = world.informers.pods.byIndex(
+      BY_CLUSTER,
+      keyText({ ...metadata, name: job.metadata.labels?.[LABELS.cluster] ?? "" }),
+    );
+    const { uid = "", annotations, creationTimestamp = "" } = job.metadata;
+    const backup = annotations?.[ANNOTATIONS.rehearsalOf] ?? "";
+    const running = {
+      uid,
+      backup,
+      createdMs: Date.parse(creationTimestamp),
+      outcome: await observeJob(world, job, pods),
+    };
+    return { report: jobReport(observed, running, nextMs), againMs: JOB_POLL_MS };
+  }
+  if (spec.suspend)
+    return {
+      report: pendingReport(schedule, nextMs, status?.rehearsal?.jobUID ? undefined : SUSPENDED),
+      againMs: Infinity,
+    };
+  if (job) return { report: pendingReport(schedule, nextMs), againMs: JOB_POLL_MS };
+  if (!isRehearsalDue(observed)) {
+    const report = pendingReport(schedule, nextMs);
+    return { report, againMs: Math.max(JOB_POLL_MS, Date.parse(report.rehearsal.nextTime ?? "") - nowMs) };
+  }
+  const trouble = await begin(world, observed);
+  return { report: pendingReport(schedule, nextMs, trouble), againMs: trouble ? OBSTACLE_POLL_MS : JOB_POLL_MS };
+}
+
+const SUSPENDED: JobTrouble = { reason: "Suspended", message: "spec.suspend is true" };
+
+/** Creates the Job, or returns why it cannot. */
+async function begin(world: ControllerWorld, observed: ObservedSchedule): Promise<JobTrouble | undefined> {
+  const { schedule, obstacle } = observed;
+  const backup = backupToRehearse(observed);
+  const cluster = rehearsedCluster(world, schedule);
+  if (obstacle || !cluster) return obstacle;
+  if (!backup) return { reason: "NoBackup", message: "the schedule has no completed backup yet" };
+  const store = storeOf(world, backup);
+  if (!store)
+    return {
+      reason: "StoreNotFound",
+      message: `EtcdBackupStore ${backup.spec.storeRef.name} of ${backup.metadata.name} does not exist`,
+    };
+  const wanted = rehearsalJob({ schedule, cluster, store, backup }, world.platform);
+  try {
+    if (await createJob(world, wanted, (job) => ownObject(schedule, job) !== undefined)) return undefined;
+    return {
+      reason: "ForeignObject",
+      message: `a Job ${wanted.metadata.name} exists that does not belong to this schedule: delete it`,
+    };
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return { reason: "ObjectRefused", message: error.message };
+  }
+}
+
+/** The cluster whose image and resources the member gets. The backup of an external etcd is rehearsed with the defaults. */
+function rehearsedCluster(
+  { informers }: ControllerWorld,
+  { metadata, spec }: EtcdBackupSchedule,
+): RehearsalWork["cluster"] | undefined {
+  const { name } = spec.clusterRef;
+  if (spec.external) return { metadata: { ...metadata, name }, spec: withDefaults(ETCD_CLUSTER_SPEC, {}) };
+  return informers.clusters.get(keyText({ namespace: metadata.namespace, name }));
+}

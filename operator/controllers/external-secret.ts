@@ -1,0 +1,27 @@
+import { secretKind } from "../kube/kinds.ts";
+import { LABELS } from "../types/names.ts";
+import type { ControllerWorld } from "./controller-world.ts";
+
+/** A Secret's data in base64, or why it cannot be used. */
+export type ExternalSecret =
+  | { readonly data: Readonly<Record<string, string>> }
+  | { readonly reason: "SecretNotFound" | "SecretNotAllowed"; readonly message: string };
+
+/**
+ * Reads a Secret with the credentials of an external etcd. Without the label, whoever may create an EtcdBackup could have any
+ * password of the namespace sent to their own server.
+ */
+export async function externalSecret(
+  { client }: Pick<ControllerWorld, "client">,
+  namespace: string,
+  name: string,
+): Promise<ExternalSecret> {
+  const secret = await client.find(secretKind, { namespace, name });
+  if (!secret) return { reason: "SecretNotFound", message: `the Secret ${name} does not exist in this namespace` };
+  if (secret.metadata.labels?.[LABELS.externalEtcd] === "true") return { data: secret.data ?? {} };
+  const command = `kubectl label secret ${name} -n ${namespace} ${LABELS.externalEtcd}=true`;
+  return {
+    reason: "SecretNotAllowed",
+    message: `the Secret ${name} may not be used for an external etcd: allow it with "${command}"`,
+  };
+}

@@ -1,0 +1,142 @@
+import { findCondition, timestamp, type ConditionUpdate } from "../../types/condition.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
+import type { LastRehearsal, RehearsalStatus } from "../../types/rehearsal-schema.ts";
+import type { JobOutcome, JobTrouble } from "./job-outcome.ts";
+import type { ObservedSchedule } from "./observed-schedule.ts";
+import { clipped } from "./status-message.ts";
+
+const TYPE = "Restorable";
+/** A rehearsal that did not pass is repeated after this time, whatever the schedule says. */
+const RETRY_MS = 3_600_000;
+
+/** The failures that a real restore would meet too. Any other is about the Job, and leaves the question open. */
+const NOT_RESTORABLE: ReadonlySet<string> = new Set([
+  "KeyNotFound",
+  "Damaged",
+  "Foreign",
+  "BackupNotFound",
+  "ReferenceNotFound",
+  "StoreRefused",
+  "StoreInvalid",
+  "StoreUnreachable",
+  "StoreFailed",
+  "OOMKilled",
+  "OutOfMemory",
+  "MemberFailed",
+]);
+
+const REMEDIES: Readonly<Record<string, string>> = {
+  OOMKilled: "Raise the memory limit in the cluster's spec.resources, or in the store's spec.jobs.resources",
+  Damaged: "Delete that EtcdBackup, and check the store",
+};
+
+/** The Job of a rehearsal. */
+export interface ObservedRehearsal {
+  readonly uid: string;
+  readonly backup: string;
+  readonly createdMs: number;
+  readonly outcome: JobOutcome;
+}
+
+/** The fields of a schedule's status that describe its rehearsals. */
+export interface RehearsalReport {
+  readonly rehearsal: RehearsalStatus;
+  readonly lastRehearsal?: LastRehearsal | undefined;
+  readonly condition: ConditionUpdate<typeof TYPE>;
+}
+
+/** A change of the spec repeats a rehearsal that did not pass. */
+export function isRehearsalDue({ schedule: { metadata, status }, nowMs }: ObservedSchedule): boolean {
+  const { nextTime, jobUID } = status?.rehearsal ?? {};
+  if (jobUID === undefined) return true;
+  if (status?.observedGeneration !== metadata.generation && !hasPassed({ status })) return true;
+  return Date.parse(nextTime ?? "") <= nowMs;
+}
+
+/** The newest and the oldest backup take turns. One that did not pass is tried again, so that another cannot hide it. */
+export function backupToRehearse({ schedule, ended, backups }: ObservedSchedule): EtcdBackup | undefined {
+  const names = ended
+    .filter(({ outcome }) => outcome !== "Failed")
+    .toSorted((a, b) => a.endedMs - b.endedMs)
+    .map(({ name }) => name);
+  const last = schedule.status?.rehearsal?.backup ?? "";
+  const wasOldest = !names.includes(last) || last === names[0];
+  const name = !hasPassed(schedule) && names.includes(last) ? last : wasOldest ? names.at(-1) : names[0];
+  return backups.find(({ metadata }) => metadata.name === name);
+}
+
+function hasPassed({ status }: Pick<EtcdBackupSchedule, "status">): boolean {
+  return findCondition(status?.conditions, TYPE)?.status === "True";
+}
+
+/** The report while no rehearsal has a new result. `trouble` is why none can run. `nextMs` is the next time by the schedule. */
+export function pendingReport(
+  { metadata, status }: EtcdBackupSchedule,
+  nextMs: number,
+  trouble?: JobTrouble,
+): RehearsalReport {
+  const earlier = findCondition(status?.conditions, TYPE);
+  const { rehearsal = {}, lastRehearsal, observedGeneration } = status ?? {};
+  const isRescheduled = observedGeneration !== metadata.generation && earlier?.status === "True";
+  const fields = {
+    rehearsal: isRescheduled ? { ...rehearsal, nextTime: timestamp(nextMs) } : rehearsal,
+    lastRehearsal,
+  };
+  // A known failure stays until a rehearsal passes.
+  const isKept = earlier && (earlier.status === "False" || (!trouble && rehearsal.jobUID !== undefined));
+  if (isKept)
+    return {
+      ...fields,
+      condition: { type: TYPE, status: earlier.status, reason: earlier.reason, message: earlier.message },
+    };
+  const { reason, message } = trouble ?? { reason: "Rehearsing", message: "the first rehearsal is running" };
+  return { ...fields, condition: { type: TYPE, status: "Unknown", reason, message: clipped(message) } };
+}
+
+/** The report about a rehearsal's Job. */
+export function jobReport(
+  { schedule, nowMs }: ObservedSchedule,
+  job: ObservedRehearsal,
+  nextMs: number,
+): RehearsalReport {
+  const { outcome, backup, uid: jobUID } = job;
+  if (outcome.kind !== "Succeeded" && outcome.kind !== "Failed") {
+    const trouble = outcome.kind === "Running" ? outcome.trouble : undefined;
+    return pendingReport(schedule, nextMs, trouble && !NOT_RESTORABLE.has(trouble.reason) ? trouble : undefined);
+  }
+  const result = outcome.kind === "Succeeded" && outcome.result?.ok ? outcome.result : undefined;
+  if (result?.command === "rehearse") {
+    const { revision, readyAt, warning } = result;
+    const seconds = Math.max(0, Math.round((Date.parse(readyAt) - job.createdMs) / 1000));
+    const message = `${backup} was restored in ${String(seconds)} s, and its hash matches${warning === undefined ? "" : `. ${warning}`}`;
+    return {
+      rehearsal: { nextTime: timestamp(nextMs), backup, jobUID },
+      lastRehearsal: { backup, revision, time: timestamp(Date.parse(readyAt)), seconds },
+      condition: { type: TYPE, status: "True", reason: "Rehearsed", message },
+    };
+  }
+  const trouble =
+    outcome.kind === "Failed"
+      ? outcome
+      : { reason: "ResultLost", message: "its pod was deleted before the operator read the result" };
+  const rehearsal = { nextTime: timestamp(Math.min(nextMs, nowMs + RETRY_MS)), backup, jobUID };
+  return { ...failureReport(schedule, nextMs, backup, trouble), rehearsal };
+}
+
+function failureReport(
+  schedule: EtcdBackupSchedule,
+  nextMs: number,
+  backup: string,
+  { reason, message }: JobTrouble,
+): RehearsalReport {
+  if (!NOT_RESTORABLE.has(reason)) {
+    const cause = message.includes("unknown command")
+      ? "the members' image predates rehearsals: upgrade the cluster"
+      : message;
+    return pendingReport(schedule, nextMs, { reason, message: `the rehearsal of ${backup} did not finish: ${cause}` });
+  }
+  const remedy = REMEDIES[reason];
+  const text = `${clipped(`${backup} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
+  return { ...pendingReport(schedule, nextMs), condition: { type: TYPE, status: "False", reason, message: text } };
+}

@@ -1,0 +1,108 @@
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
+import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
+import { CLUSTER_NAME_MAX } from "../../types/etcd-cluster.ts";
+import { ENDPOINT_PATTERN } from "../../types/external-schema.ts";
+import { API_VERSION } from "../../types/kind.ts";
+import { changeCommand, makeChange, timedName, type ChangeFlags } from "../change.ts";
+import { chooseStore } from "../choose-store.ts";
+import type { Progress } from "../follow.ts";
+import { PluginError } from "../plugin-error.ts";
+import { restoreTemplate } from "../restore-template.ts";
+import type { OpenSession, Session } from "../session.ts";
+import { backupProgress } from "./backup.ts";
+import { RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
+
+const SOURCE_SUFFIX = "-source";
+
+interface Flags extends ChangeFlags {
+  readonly endpoints: readonly string[];
+  readonly tlsSecret?: string;
+  readonly userSecret?: string;
+  readonly passwordKey?: string;
+  readonly store?: string;
+  readonly size?: string;
+  readonly tlsMode?: string;
+}
+
+/** `kubectl kvorum import CLUSTER`. */
+export function addImport(program: Command, open: OpenSession): void {
+  const command = program
+    .command("import")
+    .description("create a cluster from a snapshot of a running etcd")
+    .argument("<cluster>", "the name of the new cluster")
+    .requiredOption(
+      "--endpoints <urls>",
+      "the comma-separated client URLs of the etcd, as a pod reaches them",
+      parseEndpoints,
+    )
+    .option("--tls-secret <name>", "a Secret with ca.crt, or tls.crt and tls.key, or all three")
+    .option("--user-secret <name>", "a Secret with the password of root")
+    .option("--password-key <key>", "the key of the password in that Secret (default: password)")
+    .option("--store <name>", "the EtcdBackupStore that keeps the snapshot (default: the only one)")
+    .option("--size <quantity>", "the volume size of the new cluster")
+    .addOption(
+      new Option(
+        "--tls-mode <mode>",
+        "whether the new cluster takes plain clients (default: Optional if the etcd does)",
+      ).choices(["Optional", "Required"]),
+    );
+  changeCommand(command).action(async (name: string, flags: Flags) => importCluster(await open(), name, flags));
+}
+
+/** As etcdctl does, it takes an endpoint without a scheme for a plain one. */
+function parseEndpoints(text: string): readonly string[] {
+  const endpoints = text.split(",").map((each) => (each.includes("://") ? each.trim() : `http://${each.trim()}`));
+  if (endpoints.every((each) => new RegExp(ENDPOINT_PATTERN).test(each))) return endpoints;
+  throw new InvalidArgumentError("Use URLs with a port, such as http://etcd.shop.svc:2379.");
+}
+
+async function importCluster(session: Session, name: string, flags: Flags): Promise<void> {
+  if (await session.client.find(clusterKind, session.key(name)))
+    throw new PluginError(`the EtcdCluster ${name} exists, and an import creates a new cluster: choose another name`);
+  const { endpoints, tlsSecret, userSecret, passwordKey } = flags;
+  const source = name.slice(0, CLUSTER_NAME_MAX - SOURCE_SUFFIX.length) + SOURCE_SUFFIX;
+  const external = {
+    endpoints,
+    ...(tlsSecret !== undefined && { tlsSecretRef: { name: tlsSecret } }),
+    ...(userSecret !== undefined && { userSecretRef: { name: userSecret }, passwordKey }),
+  };
+  const storeRef = { name: await chooseStore(session, source, flags.store) };
+  const [backup, restore] = [
+    session.key(timedName(source, BACKUP_NAME_MAX)),
+    session.key(timedName(name, RESTORE_NAME_MAX)),
+  ];
+  const mode = flags.tlsMode ?? (endpoints.some((url) => url.startsWith("http:")) ? "Optional" : "Required");
+  const template = { ...restoreTemplate(undefined, undefined, flags.size), tls: { mode } };
+  const objects = [
+    { kind: backupKind, metadata: backup, spec: { clusterRef: { name: source }, storeRef, external } },
+    {
+      kind: restoreKind,
+      metadata: restore,
+      spec: { clusterName: name, template, source: { backupRef: { name: backup.name } } },
+    },
+  ];
+  await makeChange(session, flags, {
+    writes: objects.map(({ kind, ...rest }) => ({
+      kind,
+      object: { apiVersion: API_VERSION, kind: kind.kind, ...rest },
+    })),
+    progress: async (): Promise<Progress> => {
+      const taken = await session.client.get(backupKind, backup);
+      const ofBackup = backupProgress(taken);
+      if (ofBackup.state !== "Done") return ofBackup;
+      const ofRestore = restoreProgress(await session.client.get(restoreKind, restore));
+      return ofRestore.state === "Done"
+        ? { state: "Done", message: `${ofRestore.message}\n${laterWrites(taken)}` }
+        : ofRestore;
+    },
+  });
+}
+
+function laterWrites({ status: { revision = 0, sourceRevision } = {} }: EtcdBackup): string {
+  const compare = `If "etcdctl endpoint status" shows a revision above ${String(revision)} on the source, those writes are missing.`;
+  if (sourceRevision === undefined) return `warning: the source did not respond after the snapshot. ${compare}`;
+  if (sourceRevision <= revision) return `The source was not written to during the backup. ${compare}`;
+  const moved = `the source went from revision ${String(revision)} to ${String(sourceRevision)} during the backup`;
+  return `warning: ${moved}, and the new cluster lacks those writes. Stop the writers, and import again under another name.`;
+}

@@ -1,0 +1,28 @@
+import type { External } from "../types/external-schema.ts";
+import type { StoreAccess } from "./store-access.ts";
+import { storeFiles, storeFolder } from "./store-files.ts";
+
+const TLS = "external-tls";
+const USER = "external-user";
+
+/** Adds the Secrets of an external etcd to a Job's pod, and returns the flags that name them. */
+export function withExternal(access: StoreAccess, { tlsSecretRef, userSecretRef, passwordKey }: External): StoreAccess {
+  const tls = { name: TLS, kind: "Secret", keys: ["ca.crt", "tls.crt", "tls.key"] } as const;
+  const user = { name: USER, kind: "Secret", keys: [...new Set(["username", passwordKey])] } as const;
+  const passwordFlags = [
+    `--password-file=${storeFolder(USER)}/${passwordKey}`,
+    `--user-file=${storeFolder(USER)}/username`,
+  ];
+  const mounts = [
+    ...(tlsSecretRef
+      ? [storeFiles({ ...tls, objectName: tlsSecretRef.name }, [`--tls-folder=${storeFolder(TLS)}`])]
+      : []),
+    ...(userSecretRef ? [storeFiles({ ...user, objectName: userSecretRef.name }, passwordFlags)] : []),
+  ];
+  return {
+    ...access,
+    args: [...access.args, "--external", ...mounts.flatMap(({ args }) => args)],
+    volumes: [...access.volumes, ...mounts.map(({ volume }) => volume)],
+    volumeMounts: [...access.volumeMounts, ...mounts.map(({ mount }) => mount)],
+  };
+}

@@ -1,0 +1,98 @@
+import { handedOverAs } from "../types/backup-layout.ts";
+import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
+import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
+import type { EtcdBackup } from "../types/etcd-backup.ts";
+import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { ANNOTATIONS, FIELD_MANAGER, LABELS, REHEARSAL_COMPONENT, rehearsalJobName } from "../types/names.ts";
+import { DATA_FOLDER, FETCHED_FOLDER, PROGRAM } from "./backup-commands.ts";
+import { jobLimits } from "./job-limits.ts";
+import type { Container, Job, PodSpec, Resources } from "./kubernetes-objects.ts";
+import { DATA_VOLUME } from "./member-claim.ts";
+import type { Platform } from "./platform.ts";
+import { withPodMetadata } from "./pod-metadata.ts";
+import { restorePod } from "./restore-job.ts";
+import { serverArguments } from "./server-arguments.ts";
+import { storePodLabels } from "./store-access.ts";
+import { ownerReference } from "./written-meta.ts";
+
+const DISK = "ephemeral-storage";
+/** The fetched snapshot, the restore's copy of it, and the data. */
+const SNAPSHOT_COPIES = 3;
+/** For the WAL's first segments and LevelDB's compactions. */
+const RESERVED_MIB = 256;
+
+/** A completed backup, and the objects that a rehearsal of it uses. */
+export interface RehearsalWork {
+  readonly schedule: EtcdBackupSchedule;
+  readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
+  readonly store: EtcdBackupStore;
+  readonly backup: EtcdBackup;
+}
+
+/** The Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
+export function rehearsalJob(work: RehearsalWork, platform: Platform): Job {
+  const { schedule, cluster, store, backup } = work;
+  const { name, namespace } = schedule.metadata;
+  const labels = {
+    [LABELS.name]: "kvorum",
+    [LABELS.component]: REHEARSAL_COMPONENT,
+    [LABELS.managedBy]: FIELD_MANAGER,
+    [LABELS.cluster]: cluster.metadata.name,
+    [LABELS.schedule]: name,
+  };
+  const annotations = { [ANNOTATIONS.rehearsalOf]: backup.metadata.name };
+  return {
+    apiVersion: "batch/v1",
+    kind: "Job",
+    metadata: {
+      name: rehearsalJobName(name),
+      namespace,
+      labels,
+      annotations,
+      ownerReferences: [ownerReference(schedule)],
+    },
+    spec: {
+      ...jobLimits(),
+      // The operator repeats a rehearsal that did not pass.
+      backoffLimit: 0,
+      template: {
+        metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster.spec),
+        spec: rehearsalPod(work, platform),
+      },
+    },
+  };
+}
+
+/** The pod of a restore, with an emptyDir in place of the claim. */
+function rehearsalPod({ cluster, store, backup }: RehearsalWork, platform: Platform): PodSpec {
+  const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
+  const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec }, { store, key, sha256 }, platform);
+  const command = [
+    PROGRAM,
+    "rehearse",
+    `--store=file://${FETCHED_FOLDER}`,
+    `--key=${handedOverAs(key)}`,
+    `--data-dir=${DATA_FOLDER}`,
+    `--revision=${String(revision)}`,
+    `--hash-kv=${String(hashKV)}`,
+    "--",
+    ...serverArguments(cluster.spec),
+  ];
+  const diskMib = Math.ceil((SNAPSHOT_COPIES * sizeBytes) / 2 ** 20) + RESERVED_MIB;
+  const containers = pod.containers.map((each): Container => ({
+    ...each,
+    command,
+    resources: withDisk(each.resources, diskMib),
+  }));
+  const volumes = pod.volumes.map((volume) =>
+    volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,
+  );
+  return { ...pod, containers, volumes };
+}
+
+/** Without the request, the Job could fill a node and evict its neighbors. The members' own limit is meant for their logs. */
+function withDisk(resources: Resources | undefined, mib: number): Resources {
+  const { [DISK]: _forLogs, ...limits } = resources?.limits ?? {};
+  const requests = { ...resources?.requests, [DISK]: `${String(mib)}Mi` };
+  return { requests, ...(Object.keys(limits).length > 0 && { limits }) };
+}

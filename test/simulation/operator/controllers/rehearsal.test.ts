@@ -1,0 +1,88 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { etcdBackupSchedule } from "../../../support/operator-objects.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster } from "./situations.ts";
+
+const HOUR = 1 / 24;
+let simulation;
+beforeEach(async () => {
+  simulation = await Simulation.start();
+  await healthyCluster(simulation);
+});
+afterEach(() => simulation.stop());
+
+const schedule = () => simulation.objects.get("schedules", "h");
+const restorable = () => findCondition(schedule().status.conditions, "Restorable");
+const metric = () => clusterSample(simulation.cluster(), 0, [schedule()]).restorable;
+const backups = () =>
+  simulation.objects
+    .list("backups")
+    .map(({ metadata }) => metadata.name)
+    .toSorted();
+
+async function passes(days) {
+  await simulation.after(days);
+  for (let polls = 0; polls < 3; polls++) await simulation.after(4 / 86_400);
+}
+
+async function rehearses(spec = {}) {
+  const rehearsal = { schedule: "@hourly" };
+  simulation.objects.create(
+    "schedules",
+    etcdBackupSchedule({ schedule: "@hourly", immediate: true, rehearsal, ...spec }),
+  );
+  await simulation.lives();
+  await passes(0);
+}
+
+test("the first backup is rehearsed at once, the Job is deleted, and the status goes with the field", async () => {
+  await rehearses();
+  expect([restorable().status, schedule().status.lastRehearsal.backup, metric()]).toEqual(["True", backups()[0], 1]);
+  expect(simulation.objects.find("jobs", "h-rehearsal")).toBeUndefined();
+  simulation.objects.patch("schedules", "h", { spec: { rehearsal: null } });
+  await simulation.lives();
+  expect([restorable(), schedule().status.lastRehearsal, metric()]).toEqual([undefined, undefined, undefined]);
+});
+
+test("a backup that fails is tried again until it passes, and the retention keeps the last one that passed", async () => {
+  await rehearses({ retention: { keepLast: 2 } });
+  const [first] = backups();
+  await passes(HOUR);
+  const passed = schedule().status.lastRehearsal.backup;
+  simulation.jobs.rehearsalFailure = "KeyNotFound";
+  for (let hours = 0; hours < 3; hours++) await passes(HOUR);
+  expect([restorable().status, restorable().reason, metric()]).toEqual(["False", "KeyNotFound", 0]);
+  expect(restorable().message).toMatch(/^h-\d+ cannot be restored: the cause/);
+  expect(schedule().status.retained).toEqual([{ name: passed, reason: "Rehearsed" }]);
+  expect(backups().includes(first)).toBe(first === passed);
+  simulation.jobs.rehearsalFailure = undefined;
+  simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@daily" } } });
+  await passes(0);
+  expect([restorable().status, backups().length]).toEqual(["True", 2]);
+});
+
+test("a Job that cannot be created or run gives Unknown, which does not replace False", async () => {
+  simulation.jobs.rehearsalFailure = "NoSpace";
+  await rehearses();
+  expect([restorable().status, restorable().reason, metric()]).toEqual(["Unknown", "NoSpace", -1]);
+  for (const failure of ["Damaged", "NoSpace"]) {
+    simulation.jobs.rehearsalFailure = failure;
+    await passes(HOUR);
+    expect([restorable().status, restorable().reason]).toEqual(["False", "Damaged"]);
+  }
+});
+
+test("an external etcd is backed up and rehearsed without a cluster, once its Secret allows that", async () => {
+  simulation.objects.create("secrets", { kind: "Secret", metadata: { name: "root" }, data: { password: "cA==" } });
+  const external = { endpoints: ["http://etcd.shop.svc:2379"], userSecretRef: { name: "root" } };
+  await rehearses({ clusterRef: { name: "shop" }, external });
+  const [{ status }] = simulation.objects.list("backups");
+  expect([status.phase, restorable().reason]).toEqual(["Pending", "NoBackup"]);
+  expect(status.message).toContain("kubectl label secret root -n ns kvorum.io/external-etcd=true");
+  simulation.objects.patch("secrets", "root", { metadata: { labels: { "kvorum.io/external-etcd": "true" } } });
+  await passes(40 / 86_400);
+  expect(simulation.objects.list("backups")[0].status.key).toMatch(/^ns\/shop\/external\//);
+  expect(restorable().status).toBe("True");
+});
