@@ -97,6 +97,7 @@ const verify: readonly Step[] = [
   { name: "archive-seeds", command: withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")) },
   { name: "object-stores", command: testFiles("test/stores/") },
   { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
+  { name: "takeover-killed", command: withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")) },
   { name: "plan-explored", command: suite("explore", "--members", "3", "--faults", "2") },
   { name: "plan-random", command: suite("explore", "--members", "5", "--faults", "2", "--courses", "50000") },
   {

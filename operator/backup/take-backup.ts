@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { isAtLeast } from "../etcd/external-etcd.ts";
 import {
   findSnapshotSources,
   readSnapshot,
@@ -12,6 +11,7 @@ import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layout.ts";
 import type { HexId } from "../types/hex-id.ts";
 import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../types/manifest.ts";
+import { isAtLeast } from "../types/version-order.ts";
 import { checkSnapshot, type CheckedSnapshot } from "./check-snapshot.ts";
 import { shortRecipient } from "./encryption-of.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";

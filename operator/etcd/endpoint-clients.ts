@@ -1,5 +1,6 @@
 import { Client } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
+import type { UserLogin } from "../../server/client/login.ts";
 
 /** Connections that are kept for endpoints that are asked again and again: as many as a few hundred members need. */
 const CLIENTS_MAX = 512;
@@ -33,13 +34,18 @@ export class EndpointClients implements MemberClients {
     return { of: (...endpoints) => this.#of(endpoints, tls) };
   }
 
+  /** The same for members that want a password. */
+  as(user: UserLogin): MemberClients {
+    return { of: (...endpoints) => this.#of(endpoints, undefined, user) };
+  }
+
   close(): void {
     for (const key of this.#clients.keys()) this.#close(key);
   }
 
-  #of(endpoints: readonly string[], tls: MemberTls | undefined): Client {
-    const key = [tls?.version ?? "", ...endpoints].join(",");
-    const client = this.#clients.get(key) ?? new Client({ endpoints, ...(tls && { tls }) });
+  #of(endpoints: readonly string[], tls: MemberTls | undefined, user?: UserLogin): Client {
+    const key = JSON.stringify([tls?.version, user, endpoints]);
+    const client = this.#clients.get(key) ?? new Client({ endpoints, ...(tls && { tls }), ...(user && { user }) });
     this.#clients.delete(key);
     this.#clients.set(key, client);
     const [oldest] = this.#clients.keys();

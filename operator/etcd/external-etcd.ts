@@ -13,11 +13,6 @@ export function isLoginRefusal(message: string): boolean {
   return LOGIN_REFUSAL.test(message);
 }
 
-/** Whether a version, such as 3.5.21, is at least `least`. */
-export function isAtLeast(version: string, least: string): boolean {
-  return version.localeCompare(least, "en", { numeric: true }) >= 0;
-}
-
 /** A cluster's current revision, from a linearizable read. Undefined if it cannot be read. */
 export async function currentRevision(
   endpoints: readonly string[],

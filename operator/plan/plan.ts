@@ -24,6 +24,8 @@ import { freeSpace } from "./cluster/space/free-space.ts";
 import { discardSuperseded, renewVolumes } from "./cluster/storage/renew-volumes.ts";
 import { adoptPods, replaceStatefulSet } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
+import { giveBackBeforeDeletion } from "./cluster/takeover/give-back.ts";
+import { takeOver } from "./cluster/takeover/take-over.ts";
 
 /**
  * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
@@ -34,6 +36,7 @@ import { steadyState } from "./cluster/steady-state.ts";
  */
 export function plan(observation: Observation): Decision {
   const decision =
+    giveBackBeforeDeletion(observation) ??
     deletion(observation) ??
     pause(observation) ??
     addFinalizer(observation) ??
@@ -42,9 +45,14 @@ export function plan(observation: Observation): Decision {
   return orWait(observation, decision);
 }
 
-/** Chooses the next step for the cluster's pods and members. A restore in place or a recovery takes precedence. */
+/** Chooses the next step for the cluster's pods and members. A takeover, a restore in place or a recovery takes precedence. */
 function course(observation: Observation): Decision {
-  return adoptPods(observation) ?? replaceData(observation, life) ?? recover(observation, life(observation));
+  return (
+    adoptPods(observation) ??
+    takeOver(observation) ??
+    replaceData(observation, life) ??
+    recover(observation, life(observation))
+  );
 }
 
 /** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */

@@ -17,8 +17,8 @@ export interface OwnerReference {
   readonly kind: string;
   readonly name: string;
   readonly uid: string;
-  readonly controller: true;
-  readonly blockOwnerDeletion: true;
+  readonly controller?: true;
+  readonly blockOwnerDeletion?: true;
 }
 
 export interface LabelSelector {

@@ -1,6 +1,7 @@
 import type { AccessPeer } from "../types/access-schema.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS, memberObjectName, memberSelector, PORTS } from "../types/names.ts";
+import { isTakingOver } from "../types/takeover-schema.ts";
 import type { NetworkPolicy, PolicyPort } from "./kubernetes-objects.ts";
 import { metaOf } from "./written-meta.ts";
 
@@ -71,7 +72,7 @@ export function networkPolicy(
       podSelector: { matchLabels: memberSelector(metadata.name) },
       policyTypes: ["Ingress"],
       ingress: [
-        { from: [members], ports: [tcp(PORTS.peer)] },
+        { from: [members, ...(isTakingOver(cluster.status) ? [{ podSelector: {} }] : [])], ports: [tcp(PORTS.peer)] },
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
         ...clientRules(spec),
         ...metricsRules(spec, staysOpen),

@@ -1,5 +1,5 @@
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { clusterLabels } from "../types/names.ts";
+import { anchorName, clusterLabels } from "../types/names.ts";
 import type { OwnerReference, WrittenMeta } from "./kubernetes-objects.ts";
 
 /** What ownership needs to know of an owner. */
@@ -15,8 +15,14 @@ export function metaOf(cluster: EtcdCluster, name: string): WrittenMeta {
     name,
     namespace: cluster.metadata.namespace,
     labels: clusterLabels(cluster.metadata.name),
-    ownerReferences: [ownerReference(cluster)],
+    ownerReferences: [ownerReference(cluster), ...anchorOf(cluster)],
   };
+}
+
+/** During a takeover the etcd needs the members, so a second owner keeps their objects through a foreground deletion. */
+function anchorOf({ metadata, status }: EtcdCluster): readonly OwnerReference[] {
+  const uid = status?.takeOver?.anchorUID;
+  return uid === undefined ? [] : [{ apiVersion: "v1", kind: "ConfigMap", name: anchorName(metadata.name), uid }];
 }
 
 /** The one controller of an object. */

@@ -10,6 +10,7 @@ import { SERVER } from "./server-schema.ts";
 import { OUTSIDE_SAYS_TLS, SERVICE } from "./service-schema.ts";
 import { STORAGE } from "./storage-schema.ts";
 import { TLS } from "./tls-schema.ts";
+import { TAKE_OVER } from "./takeover-schema.ts";
 
 /** Most members of a cluster. Every write waits for more than half of them, so more members only make it slower. */
 export const MAX_REPLICAS = 7;
@@ -40,8 +41,13 @@ const BOOTSTRAP = {
   description: "The source of a new cluster's data.",
   "x-kubernetes-validations": [
     {
-      rule: "has(self.restore) || has(self.adopt)",
-      message: "set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster",
+      rule: "has(self.restore) || has(self.adopt) || has(self.takeOver)",
+      message:
+        "set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster, or takeOver to join a running etcd",
+    },
+    {
+      rule: "!has(self.restore) || !has(self.takeOver)",
+      message: "restore and takeOver exclude each other: remove one",
     },
   ],
   properties: {
@@ -52,6 +58,7 @@ const BOOTSTRAP = {
       minLength: 1,
       maxLength: 63,
     },
+    takeOver: TAKE_OVER,
     restore: {
       type: "object",
       description: "Bootstraps the cluster from a snapshot. An EtcdRestore sets this field for you.",

@@ -4,6 +4,7 @@ import { referenceTo } from "./reference.ts";
 import type { FromSchema, Schema } from "./schema.ts";
 import { count, counter, flag, text, time } from "./status-fields.ts";
 import { TLS_MODE_NOW } from "./tls-schema.ts";
+import { TAKE_OVER_STATUS } from "./takeover-schema.ts";
 
 const OPERATION = {
   type: "object",
@@ -114,6 +115,7 @@ export const ETCD_CLUSTER_STATUS = {
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
     ),
     restoring: RESTORING,
+    takeOver: TAKE_OVER_STATUS,
     highestRevision: counter(
       "The highest revision that the operator has recorded. An in-place restore starts well above it, even if all volumes are lost.",
     ),

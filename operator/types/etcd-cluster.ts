@@ -9,6 +9,7 @@ import type { CustomResource } from "./object-meta.ts";
 import { DOWNGRADE_COMES_FIRST } from "./server-schema.ts";
 import type { Rule } from "./schema.ts";
 import { DATA_FITS, VOLUMES_DO_NOT_SHRINK } from "./storage-schema.ts";
+import { TAKE_OVER_STAYS } from "./takeover-schema.ts";
 
 /**
  * Longest name of a cluster. The StatefulSet controller labels pods with the cluster's name, a dash and a hash of ten
@@ -65,6 +66,7 @@ export const ETCD_CLUSTER: KindDefinition = {
         CLUSTER_NAME_MAX,
         "the names of its pods and Services are derived from it, such as NAME-0 and NAME-client",
       ),
+      TAKE_OVER_STAYS,
       NO_RESERVED_NAME,
       VOLUMES_DO_NOT_SHRINK,
       DATA_FITS,

@@ -15,6 +15,8 @@ export const EVENT_REASONS = {
 
   // The life of a cluster.
   ClusterCreated: { type: "Normal", meaning: "the cluster's objects were created" },
+  TakeOverStarted: { type: "Normal", meaning: "a running etcd has passed the checks of a takeover" },
+  TakeOverEnded: { type: "Normal", meaning: "a takeover has finished or given back" },
   SeedGranted: { type: "Normal", meaning: "the first pod was permitted to bootstrap the cluster" },
   ClusterFounded: { type: "Normal", meaning: "the first member is running, and the cluster ID is recorded" },
   ClusterAvailable: { type: "Normal", meaning: "the cluster serves reads and writes" },

@@ -299,6 +299,11 @@ export function rehearsalJobName(schedule: string): string {
   return `${schedule}-rehearsal`;
 }
 
+/** Name of the ConfigMap that also owns a cluster's objects during a takeover. */
+export function anchorName(cluster: string): string {
+  return `${cluster}-takeover`;
+}
+
 /** Name of the last backup of a cluster that is being deleted; of its own for each life of a cluster's name. */
 export function finalBackupName(cluster: string, clusterUid: string): string {
   return `${cluster.slice(0, 41).replace(/(?<!-)-+$/, "")}-final-${clusterUid.replaceAll("-", "").slice(0, 8)}`;

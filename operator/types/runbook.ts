@@ -27,5 +27,6 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   RolloutStalled: "rollout-stalled.md",
   StoreRefused: "store-refused.md",
   StoreUnreachable: "store-unreachable.md",
+  TakeOverBlocked: "takeover-blocked.md",
   TlsNeeded: "tls-needed.md",
 };

@@ -181,11 +181,15 @@ groups:
           description: The condition Restorable of the cluster's EtcdBackupSchedule names the backup and the cause.
           runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
 
+      # Until the first rehearsal has passed, the age counts from the creation of the first schedule.
       - alert: KvorumRehearsalOverdue
         expr: |
-          min by (namespace, cluster) (kvorum_cluster_restorable) == -1
-          or time() - max by (namespace, cluster) (kvorum_cluster_last_rehearsal_timestamp_seconds) > 32 * 86400
-        for: 26h
+          time() - max by (namespace, cluster) (
+            kvorum_cluster_last_rehearsal_timestamp_seconds
+            or kvorum_cluster_backup_schedule_created_timestamp_seconds
+          ) > 26 * 3600
+          and min by (namespace, cluster) (kvorum_cluster_restorable) == -1
+        for: 15m
         labels:
           severity: warning
         annotations:

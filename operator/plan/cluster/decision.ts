@@ -1,6 +1,7 @@
 import type { Operation } from "./operation.ts";
 import type { ClusterReason } from "../../types/condition-reason.ts";
 import type { Step } from "./step.ts";
+import type { TakeOverStatus } from "../../types/takeover-schema.ts";
 
 /**
  * The result of planning: the next step, and the reason for it.
@@ -14,6 +15,8 @@ export interface Decision {
   readonly step: Step;
   /** The operation that is in progress from this decision onward. */
   readonly operation?: Operation;
+  /** The new value of `status.takeOver.phase`. */
+  readonly takeOverPhase?: TakeOverStatus["phase"];
   readonly reason: ClusterReason;
   /** Tells users what the operator is doing or waiting for, and since when. It changes only when the state does. */
   readonly message: string;

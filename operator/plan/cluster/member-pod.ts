@@ -29,6 +29,7 @@ export function memberName(observation: Observation, member: Member): string {
 
 /** Whether the member runs, in its pod and as itself, and does its part. */
 export function isHealthy(observation: Observation, member: Member): boolean {
+  if (member.source) return member.source.kind === "Running" && member.source.healthy;
   const pod = podAt(observation, member.ordinal);
   const process = pod?.process;
   return process?.kind === "Running" && process.memberId === member.id && process.healthy && !pod?.terminating;
@@ -52,7 +53,10 @@ export function dataOf({ process }: Pod): HexId | undefined {
 /** The member that leads, if one is known; of two that think so, the one in the later term is right. */
 export function leaderOf({ members = [], pods }: Observation): Member | undefined {
   const terms = pods.flatMap(({ process }) => (process.kind === "Running" && process.isLeader ? [process] : []));
-  const [latest] = terms.toSorted((a, b) => b.raftTerm - a.raftTerm);
+  const ofSource = members.flatMap(({ id, source }) =>
+    source?.kind === "Running" && source.isLeader ? [{ memberId: id, raftTerm: source.raftTerm }] : [],
+  );
+  const [latest] = [...terms, ...ofSource].toSorted((a, b) => b.raftTerm - a.raftTerm);
   return members.find((member) => member.id === latest?.memberId);
 }
 

@@ -9,6 +9,7 @@ import type { ObjectKind } from "./object-kind.ts";
 import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
+import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
 
 /**
  * The observed state of one EtcdCluster, and the only input of `plan`.
@@ -41,6 +42,7 @@ export interface Observation {
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
+  readonly takeOver?: TakeOver;
 }
 
 /** A request to rebuild the cluster from one member. */
@@ -353,4 +355,10 @@ export interface Member {
   /** Empty until the member has published its name. */
   readonly name: string;
   readonly isLearner: boolean;
+  /** Only for a member that is not a pod of this StatefulSet. */
+  readonly peerUrls?: readonly string[];
+  readonly clientUrls?: readonly string[];
+  /** During a takeover: whether such a member's peer URLs are plain and in this namespace, and its state. */
+  readonly isNeighbor?: boolean;
+  readonly source?: SourceMember;
 }

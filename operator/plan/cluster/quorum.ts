@@ -12,11 +12,11 @@ export interface Quorate extends Observation {
 
 /**
  * Whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this cluster
- * count as healthy: the operator cannot probe them, and a quorum has confirmed the list itself.
+ * count as healthy outside a takeover: the operator cannot probe them, and a quorum has confirmed the list itself.
  */
 export function hasQuorum(observation: Observation): observation is Quorate {
   const all = voters(observation);
-  const unseen = all.filter(({ ordinal }) => ordinal === undefined);
+  const unseen = all.filter(({ ordinal, source }) => ordinal === undefined && !source);
   return all.length > 0 && healthyVoters(observation).length + unseen.length >= majority(all.length);
 }
 

@@ -29,6 +29,8 @@ export type Step =
   | GrantSeed
   | LatchSeedStarted
   | LatchCluster
+  | BeginTakeOver
+  | EndTakeOver
   | AddLearner
   | GrantJoin
   | Promote
@@ -180,6 +182,19 @@ export interface LatchCluster {
   readonly clusterId: HexId;
 }
 
+/** Write `status.takeOver` and `status.clusterID`, before anything in the source is changed. */
+export interface BeginTakeOver {
+  readonly kind: "BeginTakeOver";
+  readonly clusterId: HexId;
+  readonly members: readonly { readonly id: HexId; readonly name: string; readonly clientURL: string }[];
+}
+
+/** Record in the status that the takeover has ended. */
+export interface EndTakeOver {
+  readonly kind: "EndTakeOver";
+  readonly phase: "Finished" | "GivenBack";
+}
+
 /** Call MemberAdd for a learner with the ordinal's peer URL. "Peer URL exists" means that it was already added. */
 export interface AddLearner {
   readonly kind: "AddLearner";
@@ -210,7 +225,7 @@ export interface MoveLeader {
   readonly to: MemberAtOrdinal;
 }
 
-/** A member, identified by both its id and its pod's ordinal. */
+/** A member, identified by both its id and its pod's ordinal. A member of a takeover's source has the ordinal -1. */
 export interface MemberAtOrdinal {
   readonly memberId: HexId;
   readonly ordinal: number;

@@ -70,7 +70,8 @@ async function startOperator(simulated: SimulatedKubernetes, metricsPort: number
   await simulated.start({ built: join(repositoryRoot, "dist"), nodeFlags: OPERATOR_NODE_FLAGS, metricsPort });
   await waitUntil("the cluster is founded", () => simulated.isFounded || undefined, PATIENCE);
   objects.create("stores", etcdBackupStore(BUCKET));
-  objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {} }));
+  objects.create("schedules", etcdBackupSchedule({ immediate: true, archive: {}, rehearsal: { schedule: "@daily" } }));
+  await waitUntil("a rehearsal has passed", () => objects.get("schedules", "h")["status"]?.lastRehearsal, PATIENCE);
   await waitUntil("a backup has succeeded", () => objects.get("clusters", NAME)["status"].lastBackup, PATIENCE);
 }
 

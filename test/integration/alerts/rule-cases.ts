@@ -56,6 +56,8 @@ const OPERATOR: Series = {
   [ofCluster("last_backup_timestamp_seconds")]: always(-DAY),
   [ofCluster("backup_schedule_created_timestamp_seconds")]: always(-100 * DAY),
   [ofCluster("archive_lag_seconds")]: always(300),
+  [ofCluster("restorable")]: always(1),
+  [ofCluster("last_rehearsal_timestamp_seconds")]: always(-31 * DAY),
   [ofCluster("certificate_expiry_timestamp_seconds")]: always(29 * DAY),
   [reason("Degraded", "AllMembersHealthy")]: always(1),
 };
@@ -263,5 +265,15 @@ export const CASES: readonly RuleCase[] = [
     name: "the archive is more than five minutes behind",
     series: { [ofCluster("archive_lag_seconds")]: always(301) },
     firing: [{ alert: "KvorumArchiveLagging", summary: "The archive of EtcdCluster db is behind." }],
+  },
+  {
+    name: "a rehearsal has failed",
+    series: { [ofCluster("restorable")]: always(0) },
+    firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],
+  },
+  {
+    name: "a rehearsal has no result, and none has passed for a day",
+    series: { [ofCluster("restorable")]: always(-1) },
+    firing: [{ alert: "KvorumRehearsalOverdue", summary: "The backups of EtcdCluster db are not being rehearsed." }],
   },
 ];

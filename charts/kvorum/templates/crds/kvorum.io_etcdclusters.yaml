@@ -1097,14 +1097,60 @@ spec:
                   type: object
                   description: The source of a new cluster's data.
                   x-kubernetes-validations:
-                    - rule: has(self.restore) || has(self.adopt)
-                      message: set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster
+                    - rule: has(self.restore) || has(self.adopt) || has(self.takeOver)
+                      message: set restore to start from a snapshot, or adopt to reuse the volumes of a deleted cluster, or takeOver to join a running etcd
+                    - rule: "!has(self.restore) || !has(self.takeOver)"
+                      message: "restore and takeOver exclude each other: remove one"
                   properties:
                     adopt:
                       type: string
                       description: Adopts the volumes that a deleted EtcdCluster of the same name left behind. Set it to that cluster's UID, which is in the label kvorum.io/cluster-uid of its PVCs. The cluster's other objects are also adopted if they have no owner. If adopt is set, restore is ignored.
                       minLength: 1
                       maxLength: 63
+                    takeOver:
+                      type: object
+                      description: Joins a running etcd in this namespace, which must have plain peers and clients, and replaces its members. Ignored if adopt is set.
+                      required:
+                        - endpoints
+                      properties:
+                        endpoints:
+                          type: array
+                          description: The client URLs, with their ports, such as http://etcd.shop.svc:2379.
+                          minItems: 1
+                          maxItems: 9
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            maxLength: 300
+                            pattern: ^https?://([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|\[[0-9A-Fa-f:]+\]):[0-9]{1,5}/?$
+                        userSecretRef:
+                          type: object
+                          required:
+                            - name
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            name:
+                              type: string
+                              description: The name of the object, in the same namespace.
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                          description: A Secret with the password of a user who has the role root. Its key username names the user, who is root by default. The Secret needs the label kvorum.io/external-etcd=true.
+                        passwordKey:
+                          type: string
+                          description: The key of the password in that Secret.
+                          default: password
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                        then:
+                          type: string
+                          description: What follows the join. Hold keeps both sets of members. Finish removes each of the etcd's members once you have stopped it. GiveBack removes this cluster's members.
+                          enum:
+                            - Hold
+                            - Finish
+                            - GiveBack
+                          default: Hold
                     restore:
                       type: object
                       description: Bootstraps the cluster from a snapshot. An EtcdRestore sets this field for you.
@@ -1316,6 +1362,50 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
+                takeOver:
+                  type: object
+                  description: The state of the takeover. Absent until its checks have passed.
+                  required:
+                    - phase
+                  properties:
+                    phase:
+                      type: string
+                      description: The phase of the takeover. Finished and GivenBack end it.
+                      enum:
+                        - Joining
+                        - Holding
+                        - Finishing
+                        - Finished
+                        - GivingBack
+                        - GivenBack
+                    anchorUID:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of the ConfigMap that also owns the cluster's objects during the takeover, so that they outlast a foreground deletion.
+                    members:
+                      type: array
+                      description: The members that the etcd had at the start.
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required:
+                          - id
+                          - name
+                          - clientURL
+                        properties:
+                          id:
+                            type: string
+                            maxLength: 4096
+                            description: The member ID, in hex.
+                          name:
+                            type: string
+                            maxLength: 4096
+                            description: The member's name.
+                          clientURL:
+                            type: string
+                            maxLength: 4096
+                            description: The URL at which it responded.
                 highestRevision:
                   type: integer
                   format: int64
@@ -1614,6 +1704,8 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 52 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "the name of an EtcdCluster must have at most 52 characters (lower-case letters, digits and '-') and start with a letter: the names of its pods and Services are derived from it, such as NAME-0 and NAME-client"
+            - rule: "!(has(self.status) && has(self.status.takeOver) && !(self.status.takeOver.phase in ['Finished', 'GivenBack'])) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.takeOver) && !has(self.spec.recovery) && has(self.spec.tls) && has(self.spec.tls.mode) && self.spec.tls.mode != 'Required')"
+              message: "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver, keep tls.mode at Optional or Disabled, and do not set recovery"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
               message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
             - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))

@@ -1,3 +1,4 @@
+import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import type { Cluster, ClusterObject, Latched, Observation, Pod, Process } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
@@ -27,6 +28,7 @@ import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
 import { claimRenewal, claimTemplateState, renewalSettings } from "./observe-storage.ts";
+import { observeTakeOver } from "./observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeOutside } from "./observe-outside.ts";
@@ -46,6 +48,8 @@ export interface Observed {
   readonly objects: ObjectsWithSecrets;
   /** The desired state of the cluster's objects. */
   readonly parts: readonly WantedPart[];
+  /** During a takeover: the clients for the members of its source. */
+  readonly sourceClients?: MemberClients;
 }
 
 /** What this operator process remembers from earlier reconciles, because no other source can provide it. */
@@ -72,7 +76,9 @@ export async function observeCluster(
   const looks = await Promise.all(
     objects.pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(ports, pod) })),
   );
-  const members = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
+  const listed = await readMembers(clients, cluster.metadata, looks, latched.clusterId);
+  const source = await observeTakeOver(world, cluster, listed);
+  const members = source ? source.members : listed;
   const auth = await observeAuth({ ...world, clients, memory: authentication }, cluster, objects, looks);
   const deletion = await observeClusterDeletion(world, cluster, objects);
   const filling = await observeSeedRestore(world, cluster);
@@ -121,12 +127,13 @@ export async function observeCluster(
     ...(filling && { filling }),
     ...(replacement && { replacement }),
     ...(recovery && { recovery }),
+    ...(source && { takeOver: source.takeOver }),
     objects: partStates,
     orphanedObjects: orphanedObjects(world, cluster).map(({ label }) => label),
     refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
-  return { observation, objects, parts };
+  return { observation, objects, parts, ...(source && { sourceClients: source.clients }) };
 }
 
 function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {

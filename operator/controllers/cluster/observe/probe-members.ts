@@ -1,7 +1,7 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import { askIdentity, type Identity } from "../../../etcd/identity.ts";
 import { memberHealth, type MemberHealth } from "../../../etcd/member-health.ts";
-import { listMembers } from "../../../etcd/member-operations.ts";
+import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts";
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
 import { tlsModeOf } from "../../../resources/tls-mode.ts";
 import type { HexId } from "../../../types/hex-id.ts";
@@ -95,11 +95,15 @@ export async function readMembers(
   const endpoints = votersOf(looks, clusterId);
   if (endpoints.length === 0) return undefined;
   const listed = await listMembers(clients.of(...endpoints));
-  if (!listed.ok) return undefined;
-  return listed.value.map(({ id, name, isLearner, peerUrls }) => {
+  return listed.ok ? observedMembers(address, listed.value) : undefined;
+}
+
+/** Relates the entries of a member list to the cluster's pods. */
+export function observedMembers(address: ClusterAddress, listed: readonly EtcdMember[]): readonly Member[] {
+  return listed.map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const ordinals = new Set(peerUrls.map((url) => ordinalOfPeerUrl(address, url)));
-    const [ordinal] = ordinals;
-    return { id, name, isLearner, ordinal: ordinals.size === 1 ? ordinal : undefined };
+    const [ordinal] = ordinals.size === 1 ? ordinals : [];
+    return { id, name, isLearner, ordinal, ...(ordinal === undefined && { peerUrls, clientUrls }) };
   });
 }
 

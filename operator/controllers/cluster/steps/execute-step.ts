@@ -15,6 +15,7 @@ import { changeMembers, DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { changeObjects } from "./object-steps.ts";
 import { StepError } from "./step-error.ts";
+import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
 
 /**
  * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
@@ -59,6 +60,13 @@ export async function executeStep(
         ...(cluster.status?.seed && startedSeed(cluster)),
       });
       await failpoint("after-latch-cluster");
+      return DONE;
+    case "BeginTakeOver":
+      await beginTakeOver(world, cluster, step);
+      await failpoint("after-latch-cluster");
+      return DONE;
+    case "EndTakeOver":
+      await endTakeOver(world, cluster, step);
       return DONE;
     case "GrantJoin": {
       const { members = [], latched } = observed.observation;

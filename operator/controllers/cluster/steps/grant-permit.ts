@@ -65,7 +65,12 @@ export async function grantJoin(
     mode: "Join",
     memberId,
     etcdClusterId: clusterId,
-    initialCluster: [...ordinals].toSorted((a, b) => a - b).map((ordinal) => initialMember(cluster.metadata, ordinal)),
+    initialCluster: [
+      ...[...ordinals].toSorted((a, b) => a - b).map((ordinal) => initialMember(cluster.metadata, ordinal)),
+      ...members.flatMap(({ id, name, source, peerUrls = [] }) =>
+        source ? [{ name: name === "" ? id : name, peerUrls }] : [],
+      ),
+    ],
   };
   await send(world, cluster, permit, objects);
 }

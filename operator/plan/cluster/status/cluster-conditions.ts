@@ -10,11 +10,12 @@ import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
+import { sourceComplaint } from "../takeover/observed-takeover.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
 /** Nothing is left to do. */
-const AT_REST: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated"]);
+const AT_REST: ReadonlySet<ClusterReason> = new Set(["AsWanted", "Hibernated", "TakeOverHolding"]);
 /** What stands still until a person, or fate, does something about it. */
 export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "LoginRequired",
@@ -23,6 +24,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "RecoveryBlocked",
   "BootstrapInterrupted",
   "AdoptionBlocked",
+  "TakeOverBlocked",
   "RestoreFailed",
   "RolloutStalled",
   "RolloutBlocked",
@@ -38,6 +40,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
 export const WRONG: ReadonlySet<ClusterReason> = new Set([
   "BootstrapInterrupted",
   "AdoptionBlocked",
+  "TakeOverBlocked",
   "RestoreFailed",
   "RolloutStalled",
   "RenewalBlocked",
@@ -124,8 +127,8 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const closed = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
   if (isAwake && sick.length > 0) {
-    const complaints = sick.map(({ id, ordinal }) =>
-      ordinal === undefined ? `member ${id} is not a pod of this cluster` : complaint(observation, ordinal),
+    const complaints = sick.map((voter) =>
+      voter.ordinal === undefined ? sourceComplaint(voter) : complaint(observation, voter.ordinal),
     );
     return { type, status: "True", reason: "MemberUnhealthy", message: complaints.join("; ") };
   }

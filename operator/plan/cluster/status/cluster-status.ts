@@ -61,6 +61,8 @@ export function clusterStatus(
       learners: members.filter(({ isLearner }) => isLearner).length,
       leader: leader?.ordinal === undefined ? "" : podName(metadata.name, leader.ordinal),
     }),
+    ...(before.takeOver &&
+      decision.takeOverPhase && { takeOver: { ...before.takeOver, phase: decision.takeOverPhase } }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),

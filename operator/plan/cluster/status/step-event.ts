@@ -9,6 +9,8 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   GrantAdopt: "MemberAdopted",
   GrantSeed: "SeedGranted",
   LatchCluster: "ClusterFounded",
+  BeginTakeOver: "TakeOverStarted",
+  EndTakeOver: "TakeOverEnded",
   AddLearner: "LearnerAdded",
   GrantJoin: "JoinGranted",
   MoveLeader: "LeaderMoved",

@@ -50,6 +50,8 @@ export class SimulatedMembers {
   /** Calls to members, each by its name. */
   readonly calls: string[] = [];
   readonly space = new SimulatedSpace();
+  /** The members of an etcd that is to be taken over, by host. */
+  readonly source = new Map<string, { id: HexId; raft: SimulatedRaft; isUp: boolean }>();
   /** What an archiver reports, if a test runs one. */
   archiverState: object | undefined;
   readonly #nowMs: () => number;
@@ -84,7 +86,7 @@ export class SimulatedMembers {
   get clients(): EndpointClients {
     const of = (...endpoints: readonly string[]): object => this.#client(endpoints);
     const secured = (...endpoints: readonly string[]): object => this.#client(endpoints, true);
-    const clients = { of, with: () => ({ of: secured }), close: () => {} };
+    const clients = { of, with: () => ({ of: secured }), as: () => ({ of }), close: () => {} };
     return clients as unknown as EndpointClients;
   }
 
@@ -187,8 +189,21 @@ export class SimulatedMembers {
     return true;
   }
 
+  /** Runs an etcd of that many members, which the EtcdCluster with that UID may join. */
+  startSource(clusterUid: string, size: number, scheme = "http"): SimulatedRaft {
+    const hosts = Array.from({ length: size }, (_, at) => `etcd-${at}.etcd.${NAMESPACE}.svc`);
+    const [first, ...others] = hosts.map((host) => `${scheme}://${host}.cluster.local:2380`);
+    this.#found(clusterUid, first);
+    const raft = this.rafts.get(clusterUid);
+    for (const peerUrl of others)
+      raft.members.push({ ...raft.members[0], id: hexId(BigInt(raft.members.length)), peerUrl });
+    for (const [at, host] of hosts.entries()) this.source.set(host, { id: raft.members[at].id, raft, isUp: true });
+    return raft;
+  }
+
   #found(clusterUid: string, url: string): HexId {
     const isAlive = (id: HexId): boolean =>
+      [...this.source.values()].some((member) => member.id === id && member.isUp) ||
       [...this.processes.values()].some(
         (process) => process.clusterUid === process.disk.life && process.disk.memberId === id,
       );
@@ -260,7 +275,10 @@ export class SimulatedMembers {
   }
 
   #memberAt(endpoint: string): AskedMember | undefined {
-    const process = this.processes.get(new URL(endpoint).hostname);
+    const { hostname } = new URL(endpoint);
+    const [, other] = [...this.source].find(([host, { isUp }]) => isUp && `.${host}`.endsWith(`.${hostname}`)) ?? [];
+    if (other) return { ...other, release: "v3.6", quotaBytes: 2 ** 31 };
+    const process = this.processes.get(hostname);
     const raft = process && this.rafts.get(process.clusterUid);
     const id = process?.disk.memberId;
     return raft && id !== undefined && raft.find(id)
@@ -299,7 +317,13 @@ function statusOf({ raft, id, release }: AskedMember): object {
 
 function messageOf({ id, peerUrl: url, isLearner, hasRun }: SimulatedRaft["members"][number]): object {
   const host = new URL(url).hostname.split(".")[0] ?? "";
-  return { ID: idOfHex(id), name: hasRun ? host : "", peerURLs: [url], clientURLs: [], isLearner };
+  return {
+    ID: idOfHex(id),
+    name: hasRun ? host : "",
+    peerURLs: [url],
+    clientURLs: [url.replace(":2380", ":2379")],
+    isLearner,
+  };
 }
 
 function json(status: number, body: object): PeerAnswer {

@@ -1,0 +1,154 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { isAuthEnabled } from "../../../etcd/authentication.ts";
+import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import { resultOf } from "../../../etcd/etcd-failure.ts";
+import { isLoginRefusal } from "../../../etcd/external-etcd.ts";
+import { memberHealth } from "../../../etcd/member-health.ts";
+import { listMembers } from "../../../etcd/member-operations.ts";
+import { namespaceUrl } from "../../../etcd/namespace-url.ts";
+import type { Member } from "../../../plan/cluster/observation.ts";
+import type { SourceMember, TakeOver } from "../../../plan/cluster/takeover/observed-takeover.ts";
+import { quotaBytes } from "../../../resources/server-arguments.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { isTakingOver, type TakeOverSpec } from "../../../types/takeover-schema.ts";
+import type { ControllerWorld } from "../../controller-world.ts";
+import { externalSecret } from "../../external-secret.ts";
+import { observedMembers } from "./probe-members.ts";
+
+/** A login has no deadline of its own. */
+const CALL_LIMIT_MS = 8000;
+const LOGIN_REMEDY = "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root";
+
+/** A takeover, the member list with the state of the source's members, and the clients that reach them. */
+export interface ObservedTakeOver {
+  readonly takeOver: TakeOver;
+  readonly members: readonly Member[] | undefined;
+  readonly clients: MemberClients;
+}
+
+/** Undefined unless a takeover is asked for or in progress. `known` is the member list, if one of our members has given it. */
+export async function observeTakeOver(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  known: readonly Member[] | undefined,
+): Promise<ObservedTakeOver | undefined> {
+  const { metadata, spec, status } = cluster;
+  const asked = spec.bootstrap?.takeOver;
+  const isBegun = isTakingOver(status);
+  if (!asked || (!isBegun && (status?.clusterID !== undefined || spec.bootstrap?.adopt !== undefined)))
+    return undefined;
+  const settings = {
+    then: asked.then,
+    isBegun,
+    release: spec.server.compatibility ?? "v3.6",
+    quotaBytes: quotaBytes(spec),
+    hasTlsMode: spec.tls?.mode !== undefined,
+  };
+  const isIdle =
+    !isBegun && (asked.then === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
+  if (isIdle) return { takeOver: settings, members: undefined, clients: world.members };
+  const { clients, trouble: ofSecret } = await logIn(world, metadata.namespace, asked);
+  const listed = known ?? (await listSource(clients, cluster, asked));
+  const probed =
+    typeof listed === "string" ? undefined : await Promise.all(listed.map((member) => probe(clients, cluster, member)));
+  // The endpoints may lead to another cluster by now.
+  const isOther = isBegun && !known && !probed?.some(({ source }) => source?.kind === "Running");
+  const ofList =
+    typeof listed === "string" ? listed : isOther ? "no member of the recorded cluster responds" : undefined;
+  const auth = isBegun || !probed ? {} : await askAuth(clients, probed);
+  const trouble = ofSecret ?? ofList;
+  return {
+    takeOver: { ...settings, ...auth, ...(trouble !== undefined && { trouble }) },
+    members: isOther ? undefined : probed,
+    clients,
+  };
+}
+
+/** Without the Secret, the operator goes on without a login: uninstalling the source may have deleted it. */
+async function logIn(
+  world: ControllerWorld,
+  namespace: string,
+  { userSecretRef, passwordKey }: TakeOverSpec,
+): Promise<{ readonly clients: MemberClients; readonly trouble?: string }> {
+  if (!userSecretRef) return { clients: world.members };
+  const secret = await externalSecret(world, namespace, userSecretRef.name);
+  if (!("data" in secret)) return { clients: world.members, trouble: secret.message };
+  const [name = "root", password] = ["username", passwordKey].map((key) =>
+    Object.hasOwn(secret.data, key)
+      ? Buffer.from(secret.data[key] ?? "", "base64")
+          .toString()
+          .replace(/\r?\n$/, "")
+      : undefined,
+  );
+  if (password !== undefined) return { clients: world.members.as({ name, password }) };
+  const trouble = `the Secret ${userSecretRef.name} has no key ${passwordKey}: set spec.bootstrap.takeOver.passwordKey`;
+  return { clients: world.members, trouble };
+}
+
+/** The source's member list, or why there is none. */
+async function listSource(
+  clients: MemberClients,
+  { metadata, status }: EtcdCluster,
+  { endpoints }: TakeOverSpec,
+): Promise<readonly Member[] | string> {
+  const outside = endpoints.find((url) => namespaceUrl(url, metadata.namespace) === undefined);
+  if (outside !== undefined)
+    return `${outside} is not a plain URL of a Service in this namespace: use "kubectl kvorum import" instead`;
+  const recorded = isTakingOver(status) ? (status?.takeOver?.members ?? []).map(({ clientURL }) => clientURL) : [];
+  const urls = [...recorded, ...endpoints].flatMap((url) => namespaceUrl(url, metadata.namespace) ?? []);
+  const listed = await inTime(listMembers(clients.of(...urls)));
+  if (listed?.ok) return observedMembers(metadata, listed.value);
+  const message = listed?.failure.message ?? "no response";
+  return `cannot query ${urls.at(-1) ?? ""} (${message})${isLoginRefusal(message) ? `: ${LOGIN_REMEDY}` : ""}`;
+}
+
+async function probe(
+  clients: MemberClients,
+  { metadata: { namespace }, status }: EtcdCluster,
+  member: Member,
+): Promise<Member> {
+  if (member.ordinal !== undefined) return member;
+  const { peerUrls = [], clientUrls = [], id } = member;
+  const isNeighbor = peerUrls.every((url) => namespaceUrl(url, namespace) !== undefined);
+  const urls = clientUrls.flatMap((url) => namespaceUrl(url, namespace) ?? []);
+  let source: SourceMember =
+    urls.length === 0 && clientUrls.length > 0
+      ? {
+          kind: "Unusable",
+          message: `has no plain client URL in this namespace (${clientUrls.join(",")}): use "kubectl kvorum import" instead`,
+        }
+      : { kind: "Silent", message: "does not respond" };
+  // A member may also advertise a Service, through which another member answers.
+  for (const [at, clientUrl] of urls.entries()) {
+    const health = await inTime(memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" }));
+    if (
+      health?.kind === "Running" &&
+      health.memberId === id &&
+      health.clusterId === (status?.clusterID ?? health.clusterId)
+    )
+      return { ...member, isNeighbor, source: { ...health, clientUrl } };
+    const isRefused =
+      health?.kind === "LoginRequired" || (health?.kind === "Unreachable" && isLoginRefusal(health.message));
+    if (isRefused && at === 0) source = { kind: "Unusable", message: `refuses the login: ${LOGIN_REMEDY}` };
+  }
+  return { ...member, isNeighbor, source };
+}
+
+/** Whether the source has authentication enabled, and whether the login may change its members. */
+async function askAuth(
+  clients: MemberClients,
+  members: readonly Member[],
+): Promise<Pick<TakeOver, "hasAuth" | "trouble">> {
+  const urls = members.flatMap(({ source }) => (source?.kind === "Running" ? [source.clientUrl] : []));
+  if (urls.length === 0) return {};
+  const client = clients.of(...urls);
+  const asRoot = await resultOf("listing the users", client.auth.userList({}, { timeoutMs: CALL_LIMIT_MS }));
+  const enabled = asRoot.ok ? await isAuthEnabled(client) : asRoot;
+  if (enabled.ok) return { hasAuth: enabled.value };
+  const { message } = enabled.failure;
+  return { trouble: isLoginRefusal(message) ? `the etcd refuses the login (${message}): ${LOGIN_REMEDY}` : message };
+}
+
+function inTime<T>(call: Promise<T>): Promise<T | undefined> {
+  return Promise.race([call, sleep(CALL_LIMIT_MS, undefined, { ref: false })]);
+}

@@ -1,0 +1,70 @@
+import { ordinalOfPod } from "../../../types/names.ts";
+import { isAtLeast } from "../../../types/version-order.ts";
+import type { Decision } from "../decision.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
+import type { Member, Observation } from "../observation.ts";
+import { sourceComplaint, sourceMembers, type SourceMember, type TakeOver } from "./observed-takeover.ts";
+
+/** Earlier releases can have wrong member rows in their store (etcd issues 19557 and 20793), which a new member would load. */
+const OLDEST_ETCD = "3.5.26";
+/** A learner whose quota is too small raises NOSPACE in the source too. */
+const QUOTA_PER_DATABASE = 1.5;
+const IMPORT = 'use "kubectl kvorum import" instead';
+
+type Running = Extract<SourceMember, { readonly kind: "Running" }>;
+
+/** Begins the takeover if the source and the spec allow it. A refusal has changed nothing in the source. */
+export function beginTakeOver(observation: Observation, takeOver: TakeOver): Decision {
+  const members = sourceMembers(observation);
+  const running = members.flatMap(({ id, name, source }) =>
+    source?.kind === "Running" ? [{ ...source, id, name }] : [],
+  );
+  const refusal =
+    members.map((member) => memberRefusal(observation, member)).find((each) => each !== undefined) ??
+    takeOver.trouble ??
+    versionRefusal(takeOver, running) ??
+    specRefusal(observation, takeOver, running);
+  const [first] = running;
+  if (refusal !== undefined || !first)
+    return wait("TakeOverBlocked", `the takeover has not begun: ${refusal ?? "the etcd has no members"}`, RETRY_MS.pod);
+  const recorded = running.map(({ id, name, clientUrl }) => ({ id, name, clientURL: clientUrl }));
+  const message = `taking over cluster ${first.clusterId} from ${running.map(({ name }) => name).join(", ")}`;
+  return act({ kind: "BeginTakeOver", clusterId: first.clusterId, members: recorded }, "TakingOver", message);
+}
+
+function memberRefusal({ cluster }: Observation, member: Member): string | undefined {
+  const { name, isLearner, peerUrls = [], isNeighbor } = member;
+  if (isNeighbor !== true)
+    return `${name} has the peer URL ${peerUrls.join(",")}, which is not a plain URL of a Service in this namespace: ${IMPORT}`;
+  if (peerUrls.some((url) => ordinalOfPod(cluster.name, new URL(url).hostname.split(".")[0] ?? "") !== undefined))
+    return `${name} has the name of one of this cluster's pods and volumes: give the EtcdCluster another name`;
+  if (isLearner) return `${name} is a learner: promote or remove it`;
+  return sourceComplaint(member);
+}
+
+function versionRefusal({ release }: TakeOver, running: readonly Running[]): string | undefined {
+  for (const { etcdVersion } of running) {
+    if (!isAtLeast(etcdVersion, OLDEST_ETCD))
+      return `it runs etcd ${etcdVersion}: upgrade it to ${OLDEST_ETCD} or newer, or ${IMPORT}`;
+    if (isAtLeast(etcdVersion, "3.8")) return `it runs etcd ${etcdVersion}, which is newer than the members can be`;
+  }
+  const needed = running.every(({ etcdVersion }) => isAtLeast(etcdVersion, "3.7")) ? "v3.7" : "v3.6";
+  return release === needed ? undefined : `set spec.server.compatibility to ${needed}, to match the etcd`;
+}
+
+function specRefusal({ cluster }: Observation, takeOver: TakeOver, running: readonly Running[]): string | undefined {
+  if (!takeOver.hasTlsMode || cluster.tls.mode === "Required")
+    return "set spec.tls.mode to Optional, because the etcd's members have no certificates";
+  if (takeOver.hasAuth === true && cluster.tls.mode === "Disabled")
+    return "set spec.tls.mode to Optional: the etcd has authentication enabled, and the operator logs in with a certificate";
+  const bytes = Math.ceil(QUOTA_PER_DATABASE * Math.max(0, ...running.map(({ dbSize }) => dbSize)));
+  if (takeOver.quotaBytes < bytes)
+    return `the quota must be at least ${String(Math.ceil(bytes / 2 ** 20))}Mi, which is 1.5 times the etcd's database: raise spec.storage.size or spec.server.quotaBackendBytes`;
+  return sizeRefusal(cluster.wanted, running.length);
+}
+
+/** With as many members as the source, stopping the source would lose the quorum. */
+export function sizeRefusal(wanted: number, sourceSize: number): string | undefined {
+  if (wanted > sourceSize) return undefined;
+  return `set spec.replicas to at least ${String(sourceSize + 1)}, so that this cluster's members have a quorum without the etcd's ${String(sourceSize)}`;
+}

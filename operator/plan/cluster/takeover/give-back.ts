@@ -1,0 +1,75 @@
+import type { Decision } from "../decision.ts";
+import { act, RETRY_MS, wait } from "../make-decision.ts";
+import { isHealthy, leaderOf, memberName } from "../member-pod.ts";
+import { shrink } from "../membership/replicas.ts";
+import type { Member, Observation } from "../observation.ts";
+import { majority, type Quorate } from "../quorum.ts";
+import { sourceComplaint, sourceMembers } from "./observed-takeover.ts";
+
+/** Takes this cluster's members out of the source, one at a time, and then deletes their pods and claims. */
+export function giveBack(observation: Quorate): Decision {
+  const stopping = (): Decision | undefined => {
+    const isLeft = observation.pods.length > 0 || observation.claims.some(({ isOurs }) => isOurs);
+    return isLeft ? wait("GivingBack", "waiting for the pods and PVCs to be deleted", RETRY_MS.pod) : undefined;
+  };
+  const emptied = { ...observation, cluster: { ...observation.cluster, wanted: 0 } };
+  return leaveSource(observation, "start them again") ?? shrink(emptied) ?? stopping() ?? end("GivenBack");
+}
+
+/** A deleted cluster gives back first, because the source has no quorum without its members. */
+export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
+  const { takeOver, cluster, members, pods } = observation;
+  if (takeOver?.isBegun !== true || !cluster.deletion) return undefined;
+  if (cluster.deletion.isOrphaning === true) return end("Finished");
+  if (takeOver.then === "Finish" && !canStandAlone(observation)) return end("Finished");
+  const remedy =
+    "start them again, or set spec.bootstrap.takeOver.then to Finish to delete the cluster without giving back";
+  if (members) return leaveSource({ ...observation, members }, remedy) ?? end("GivenBack");
+  if (pods.length === 0) return end("GivenBack");
+  return wait(
+    "TakeOverBlocked",
+    `cannot give back, because the etcd's members have no quorum: ${remedy}`,
+    RETRY_MS.pod,
+  );
+}
+
+/** The step that ends a takeover. */
+export function end(phase: "Finished" | "GivenBack"): Decision {
+  if (phase === "Finished") return act({ kind: "EndTakeOver", phase }, "TakingOver", "the takeover has finished");
+  return act({ kind: "EndTakeOver", phase }, "GivingBack", "the etcd has only its own members again");
+}
+
+function canStandAlone(observation: Observation): boolean {
+  const voters = sourceMembers(observation).filter(({ isLearner }) => !isLearner);
+  return voters.filter((voter) => isHealthy(observation, voter)).length >= majority(voters.length);
+}
+
+/** Undefined once no member of this cluster is left. The server refuses a removal that would lose the quorum. */
+function leaveSource(observation: Quorate, remedy: string): Decision | undefined {
+  const rank = (member: Member): number => Number(!member.isLearner) + Number(isHealthy(observation, member));
+  const [leaver] = observation.members
+    .flatMap((member) => (member.ordinal === undefined ? [] : [{ ...member, ordinal: member.ordinal }]))
+    .toSorted((a, b) => rank(a) - rank(b) || b.ordinal - a.ordinal);
+  if (!leaver) return undefined;
+  const source = sourceMembers(observation);
+  const heir = source.find((member) => !member.isLearner && isHealthy(observation, member));
+  if (!heir || !canStandAlone(observation)) {
+    const complaints = source.flatMap((member) => sourceComplaint(member) ?? []).join("; ");
+    const cause =
+      source.length === 0
+        ? "the etcd has no members left: set spec.bootstrap.takeOver.then to Finish"
+        : `the etcd's members would have no quorum (${complaints}): ${remedy}`;
+    return wait("TakeOverBlocked", `cannot give back, because ${cause}`, RETRY_MS.pod);
+  }
+  const leader = leaderOf(observation);
+  if (leader?.ordinal !== undefined) {
+    const step = {
+      kind: "MoveLeader",
+      from: { memberId: leader.id, ordinal: leader.ordinal },
+      to: { memberId: heir.id, ordinal: -1 },
+    } as const;
+    return act(step, "GivingBack", `transferring leadership to ${heir.name}`);
+  }
+  const step = { kind: "RemoveMember", memberId: leaver.id, ordinal: leaver.ordinal } as const;
+  return act(step, "GivingBack", `removing ${memberName(observation, leaver)} from the etcd`);
+}

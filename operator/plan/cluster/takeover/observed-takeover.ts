@@ -1,0 +1,49 @@
+import type { HexId } from "../../../types/hex-id.ts";
+import type { TakeOverSpec } from "../../../types/takeover-schema.ts";
+import type { Member, Observation } from "../observation.ts";
+
+/** A takeover that `spec.bootstrap.takeOver` asks for and that has not finished. The etcd that it joins is the source. */
+export interface TakeOver {
+  readonly then: TakeOverSpec["then"];
+  /** Whether the status records it. Until then, nothing in the source has been changed. */
+  readonly isBegun: boolean;
+  /** Why the operator cannot list the source's members, or cannot log in there. */
+  readonly trouble?: string;
+  /** Until it has begun: whether the source has authentication enabled. */
+  readonly hasAuth?: boolean;
+  /** The settings that this cluster's members get. */
+  readonly release: "v3.6" | "v3.7";
+  readonly quotaBytes: number;
+  readonly hasTlsMode: boolean;
+}
+
+/** What a member of the source says about itself. */
+export type SourceMember =
+  | {
+      readonly kind: "Running";
+      readonly clientUrl: string;
+      readonly clusterId: HexId;
+      readonly healthy: boolean;
+      readonly isLeader: boolean;
+      readonly raftTerm: number;
+      readonly etcdVersion: string;
+      readonly dbSize: number;
+      readonly errors: readonly string[];
+    }
+  /** `Unusable`: it refuses the login, or has no URL that the operator may call. `Silent`: it does not respond. */
+  | { readonly kind: "Unusable" | "Silent"; readonly message: string };
+
+/** The members that are not pods of this cluster. */
+export function sourceMembers({ members = [] }: Observation): readonly Member[] {
+  return members.filter(({ ordinal }) => ordinal === undefined);
+}
+
+/** What is wrong with a member of the source. Undefined if nothing is. */
+export function sourceComplaint({ id, name, source }: Member): string | undefined {
+  const who = name === "" ? `member ${id}` : name;
+  if (!source) return `member ${id} is not a pod of this cluster`;
+  if (source.kind !== "Running") return `${who} ${source.message}`;
+  return source.healthy && source.errors.length === 0
+    ? undefined
+    : `${who} is unhealthy (${source.errors.join(", ") || "no leader"})`;
+}

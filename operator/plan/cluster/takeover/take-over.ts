@@ -1,0 +1,150 @@
+import { claimName } from "../../../types/names.ts";
+import type { Decision } from "../decision.ts";
+import { adopt } from "../lifecycle/adopt.ts";
+import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
+import { claimAt, hasFreshVolume, leaderOf, memberName, podAt } from "../member-pod.ts";
+import { clusterIdentity } from "../membership/cluster-identity.ts";
+import { foreignChanges } from "../membership/foreign-members.ts";
+import { join } from "../membership/join.ts";
+import { learner } from "../membership/learner.ts";
+import { leave } from "../membership/leave.ts";
+import { holdsRemovedData } from "../membership/recycle.ts";
+import { repair } from "../membership/repair.ts";
+import { grow, shrink } from "../membership/replicas.ts";
+import type { Member, Observation } from "../observation.ts";
+import { healthyVoters, majority, voters, type Quorate } from "../quorum.ts";
+import { steadyState } from "../steady-state.ts";
+import { beginTakeOver, sizeRefusal } from "./check-source.ts";
+import { end, giveBack } from "./give-back.ts";
+import { sourceMembers, type TakeOver } from "./observed-takeover.ts";
+
+/** A member of the source that is only restarting should not be removed: some images then join again as a new voter. */
+const SILENCE_MS = 15_000;
+
+/**
+ * Plans a takeover: this cluster's members join a running etcd, hold beside its members, and then either replace them or
+ * leave again. It replaces every other rule about pods and members, so maintenance, rollouts and restores wait for its end.
+ */
+export function takeOver(observation: Observation): Decision | undefined {
+  const { takeOver: asked, cluster, members } = observation;
+  if (!asked) return undefined;
+  const givesBack = asked.then === "GiveBack" || cluster.wanted === 0;
+  if (!asked.isBegun) {
+    if (cluster.wanted === 0) return undefined;
+    const message =
+      "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.then to Hold";
+    return givesBack
+      ? { step: { kind: "None" }, reason: "GivenBack", message }
+      : (adopt(observation) ?? beginTakeOver(observation, asked));
+  }
+  const mismatch = clusterIdentity(observation);
+  if (mismatch) return mismatch;
+  if (!members) {
+    const message = `no member has a quorum${asked.trouble === undefined ? "" : ` (${asked.trouble})`}: start the members that are down`;
+    return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.latched.operation);
+  }
+  const quorate = { ...observation, members };
+  if (givesBack) return { ...giveBack(quorate), takeOverPhase: "GivingBack" };
+  return removeStopped(quorate, asked) ?? joinSource(quorate) ?? afterJoin(quorate, asked);
+}
+
+/** With `then: Finish`, removes a member of the source that has stopped. The other members must be a quorum by themselves. */
+function removeStopped(observation: Quorate, { then }: TakeOver): Decision | undefined {
+  const stopped = sourceMembers(observation).find(({ source }) => source?.kind === "Silent");
+  if (then !== "Finish" || !stopped || ours(observation).length < majority(voters(observation).length))
+    return undefined;
+  const leaving = operation(observation, "ScaleDown", `member ${stopped.id}`);
+  const name = stopped.name === "" ? leaving.target : stopped.name;
+  const decision =
+    observation.nowMs - leaving.startedMs < SILENCE_MS
+      ? wait("TakingOver", `${name} does not respond, and is removed if that lasts for 15 s`, RETRY_MS.process, leaving)
+      : act(
+          { kind: "RemoveMember", memberId: stopped.id, ordinal: -1 },
+          "TakingOver",
+          `removing ${name}, which has stopped`,
+          leaving,
+        );
+  return { ...decision, takeOverPhase: "Finishing" };
+}
+
+function joinSource(observation: Quorate): Decision | undefined {
+  if (sourceMembers(observation).length === 0 && observation.takeOver?.then === "Finish") return end("Finished");
+  const tooFew = sizeRefusal(observation.cluster.wanted, sourceMembers(observation).length);
+  const decision =
+    foreignChanges(observation) ??
+    (tooFew === undefined ? undefined : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.latched.operation)) ??
+    removedByOthers(observation) ??
+    grow(observation) ??
+    learner(observation) ??
+    removeLostVoter(observation) ??
+    repair(observation) ??
+    shrink(observation) ??
+    join(observation) ??
+    leave(observation) ??
+    takeLeadership(observation) ??
+    unsettled(observation);
+  return decision && { ...decision, takeOverPhase: "Joining" };
+}
+
+/** Joining again would start a fight with whatever removes the members. */
+function removedByOthers(observation: Quorate): Decision | undefined {
+  const { pods, cluster, latched } = observation;
+  const pod = pods.find((each) => {
+    const isExpected =
+      latched.operation?.target === each.name || claimAt(observation, each.ordinal)?.terminating === true;
+    return each.ordinal < cluster.wanted && !each.terminating && !isExpected && holdsRemovedData(observation, each);
+  });
+  if (!pod) return undefined;
+  const remedy = `turn that off (preUpgradeJob.enabled=false), and then delete the PVC ${claimName(cluster.name, pod.ordinal)}`;
+  const message = `something else has removed ${pod.name} from the cluster, as the Bitnami chart does in an upgrade: ${remedy}`;
+  return wait("TakeOverBlocked", message, RETRY_MS.pod, latched.operation);
+}
+
+/** etcd's members cannot replace a member in one joint change, so a member that has lost its disk leaves and joins again. */
+function removeLostVoter(observation: Quorate): Decision | undefined {
+  for (const { id, ordinal } of voters(observation)) {
+    const pod = podAt(observation, ordinal);
+    if (!pod || pod.terminating || !hasFreshVolume(pod)) continue;
+    const step = { kind: "RemoveMember", memberId: id, ordinal: pod.ordinal } as const;
+    const leaving = { ...operation(observation, "ScaleDown", pod.name), memberId: id };
+    return act(step, "ReplacingMember", `${pod.name} lost its disk: removing member ${id}`, leaving);
+  }
+  return undefined;
+}
+
+function takeLeadership(observation: Quorate): Decision | undefined {
+  const leader = leaderOf(observation);
+  const [heir] = ours(observation);
+  if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.process);
+  if (leader.ordinal !== undefined || heir?.ordinal === undefined) return undefined;
+  const step = {
+    kind: "MoveLeader",
+    from: { memberId: leader.id, ordinal: -1 },
+    to: { memberId: heir.id, ordinal: heir.ordinal },
+  } as const;
+  return act(step, "TakingOver", `transferring leadership from ${leader.name} to ${memberName(observation, heir)}`);
+}
+
+function unsettled(observation: Quorate): Decision | undefined {
+  const decision = steadyState(observation);
+  return decision.reason === "AsWanted" || decision.reason === "UpgradeWaiting" ? undefined : decision;
+}
+
+function afterJoin(observation: Quorate, { then }: TakeOver): Decision {
+  const names = sourceMembers(observation)
+    .map(({ name }) => name)
+    .join(", ");
+  if (then === "Finish")
+    return {
+      ...wait("TakingOver", `waiting for you to stop ${names}, which are then removed`, RETRY_MS.pod),
+      takeOverPhase: "Finishing",
+    };
+  const message =
+    "this cluster's members are a quorum by themselves: move the clients, and set spec.bootstrap.takeOver.then to Finish or GiveBack";
+  return { step: { kind: "None" }, reason: "TakeOverHolding", message, takeOverPhase: "Holding" };
+}
+
+/** The healthy voters that are pods of this cluster. */
+function ours(observation: Quorate): readonly Member[] {
+  return healthyVoters(observation).filter(({ ordinal }) => ordinal !== undefined);
+}

@@ -1,0 +1,84 @@
+import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { generateIdentity } from "age-encryption";
+import { waitUntil } from "../../support/wait-until.ts";
+import { condition } from "../harness/cluster-under-test.ts";
+import type { Scenario } from "../harness/scenario.ts";
+
+export const rehearseRestores: Scenario = {
+  id: "rehearsal",
+  title: "a rehearsal passes, and reports a lost key, too little memory, a damaged object and a Job without a node",
+  needsS3: true,
+  run: async (test) => {
+    const cluster = await test.createCluster("x", { replicas: 1 });
+    await cluster.settled(1);
+    const setKey = (key) =>
+      test.apply({ apiVersion: "v1", kind: "Secret", metadata: { name: "age" }, stringData: { "key.txt": key } });
+    const key = await generateIdentity();
+    await setKey(key);
+    await test.kubectl(
+      "patch",
+      "etcdbackupstore",
+      "s3",
+      "--type=merge",
+      "--patch=spec: {encryption: {keySecretRef: {name: age}}}",
+    );
+    const status = async () => JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json")).status;
+    let changes = 0;
+    const gives = async (wanted) => {
+      // A change of the spec repeats a rehearsal that did not pass.
+      const spec = {
+        clusterRef: { name: "x" },
+        storeRef: { name: "s3" },
+        schedule: "@yearly",
+        immediate: true,
+        startingDeadlineSeconds: 3600 + changes++,
+      };
+      await test.applyKvorum("EtcdBackupSchedule", "h", { ...spec, rehearsal: { schedule: "* * * * *" } });
+      const isSo = async () =>
+        [condition((await status()).conditions, "Restorable")].find((each) =>
+          wanted.test(`${each.status} ${each.reason}`),
+        );
+      const { reason, message } = await waitUntil(`Restorable is ${wanted}`, isSo, {
+        timeoutMs: 180_000,
+        everyMs: 1000,
+      });
+      test.check(true, `${reason}: ${message}`);
+    };
+    // The members of a paused cluster keep their resources.
+    await cluster.patch({ paused: true, resources: { requests: { cpu: "900" } } });
+    await gives(/Unknown Unschedulable/);
+    await cluster.patch({ resources: { requests: null, limits: { memory: "256Mi" } } });
+    await test.kubectl("delete", "job", "h-rehearsal");
+    await gives(/True/);
+    const { backup, revision, seconds } = (await status()).lastRehearsal;
+    test.check(revision > 1 && seconds > 0, `the status has the revision ${revision} and ${seconds} s`);
+
+    await setKey(await generateIdentity());
+    await gives(/False KeyNotFound/);
+    await setKey(key);
+    await test.kubectl(
+      "patch",
+      "etcdbackupstore",
+      "s3",
+      "--type=merge",
+      "--patch=spec: {jobs: {resources: {limits: {memory: 256Mi}}}}",
+    );
+    await cluster.patch({ resources: { limits: { memory: "48Mi" } } });
+    await gives(/False (OOMKilled|OutOfMemory)/);
+    await damage(test, await test.kubectl("get", "etcdbackup", backup, "-o=jsonpath={.status.key}"));
+    await gives(/False Damaged/);
+    await cluster.patch({ paused: false, resources: null });
+    await cluster.settled(1);
+  },
+};
+
+async function damage(test, Key) {
+  const endpoint = `http://${await test.kubectl("get", "pod", "s3", "-o=jsonpath={.status.podIP}")}:7070`;
+  const s3 = new S3Client({
+    endpoint,
+    region: "us-east-1",
+    forcePathStyle: true,
+    credentials: { accessKeyId: "demo", secretAccessKey: "demo-secret" },
+  });
+  await s3.send(new PutObjectCommand({ Bucket: "backups", Key, Body: "something else" })).finally(() => s3.destroy());
+}

@@ -1,0 +1,158 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitUntil } from "../../support/wait-until.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import { LOGIN, podAddresses, rootClient, startSourceEtcd } from "../harness/source-etcd.ts";
+import { AppendingClient, readAppended } from "../observer/appending-client.ts";
+import { noWriteLost } from "../observer/no-write-lost.ts";
+import { RevisionWatcher } from "../observer/revision-watcher.ts";
+
+const LEASE_SECONDS = 30n;
+const LEASED = Buffer.from("leased");
+const PATIENCE = { timeoutMs: 300_000, everyMs: 1000 };
+
+/** Writes, watches and renews a lease, through whichever members it is pointed to. */
+class Application {
+  clients = [];
+  writer = new AppendingClient({ perSecond: 20, endpoints: () => this.clients });
+  watcher = new RevisionWatcher(() => this.clients);
+  #former = [];
+  #isStopped = false;
+
+  async moveTo(addresses) {
+    const clients = addresses.map((address) => rootClient(address));
+    await Promise.all(clients.map((client) => client.connect()));
+    this.#former.push(...this.clients);
+    this.clients = clients;
+  }
+
+  async start() {
+    const { ID } = await this.clients[0].lease.leaseGrant({ TTL: LEASE_SECONDS });
+    await this.clients[0].kv.put({ key: LEASED, lease: ID });
+    this.writer.start();
+    this.watcher.start();
+    void this.#renew(ID);
+  }
+
+  async #renew(ID) {
+    for (let n = 0; !this.#isStopped; n++) {
+      const stream = this.clients[n % this.clients.length].lease.leaseKeepAlive({ timeoutMs: 2000 });
+      void stream.send({ ID });
+      await stream[Symbol.asyncIterator]()
+        .next()
+        .catch(() => {});
+      stream.cancel();
+      await sleep(2000);
+    }
+  }
+
+  async judge(test) {
+    await this.writer.stop();
+    const { writes, failures } = this.writer;
+    const found = await readAppended(this.clients[0]);
+    const lost = noWriteLost(writes, found);
+    test.check(
+      writes.length > 100 && lost.length === 0,
+      `none of ${writes.length} acknowledged writes is lost (${failures} failed) ${lost.slice(0, 3)}`,
+    );
+    await waitUntil(
+      "the watcher has caught up",
+      () => this.watcher.revisions.length >= found.size || undefined,
+      PATIENCE,
+    );
+    const revisions = [...found.values()].map(({ modRevision }) => modRevision).toSorted((a, b) => a - b);
+    test.check(String(this.watcher.revisions) === String(revisions), "the watcher has seen every write once, in order");
+    test.check((await this.clients[0].kv.range({ key: LEASED })).count === 1n, "the lease was kept alive throughout");
+    test.checkTime(
+      this.writer.longestGapMs() < 5000,
+      `the longest pause of the writes was ${Math.round(this.writer.longestGapMs())} ms`,
+    );
+  }
+
+  async [Symbol.asyncDispose]() {
+    this.#isStopped = true;
+    await Promise.all([this.writer.stop(), this.watcher.stop()]);
+    for (const client of [...this.#former, ...this.clients]) client.close();
+  }
+}
+
+const goOn = (test, then) =>
+  test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=spec: {bootstrap: {takeOver: {then: ${then}}}}`);
+const status = async (test) => JSON.parse(await test.kubectl("get", "etcdcluster", "x", "-o=json")).status;
+const reaches = (test, phase) =>
+  waitUntil(
+    `the takeover is ${phase}`,
+    async () => (await status(test)).takeOver?.phase === phase || undefined,
+    PATIENCE,
+  );
+const ours = (test) => podAddresses(test, "kvorum.io/cluster=x");
+
+async function memberNames({ clients }) {
+  return (await clients[0].cluster.memberList({ linearizable: true })).members
+    .map(({ name }) => name)
+    .toSorted()
+    .join(" ");
+}
+
+async function join(test, application, size) {
+  const addresses = await startSourceEtcd(test, size);
+  await application.moveTo(addresses);
+  await application.start();
+  const takeOver = { endpoints: ["http://etcd:2379"], ...LOGIN };
+  const spec = {
+    replicas: size + 1,
+    storage: { size: "1Gi" },
+    image: { pullPolicy: "Never" },
+    tls: { mode: "Optional" },
+    bootstrap: { takeOver },
+  };
+  await test.applyKvorum("EtcdCluster", "x", spec);
+  return addresses;
+}
+
+export const takeOverEtcd: Scenario = {
+  id: "takeover",
+  title: "four members take over three of real etcd, with authentication on and under writes",
+  run: async (test) => {
+    await using application = new Application();
+    await join(test, application, 3);
+    await reaches(test, "Holding");
+    test.check((await status(test)).leader.startsWith("x-"), "it holds, and one of its members leads");
+    const refusal = await test.refusal(
+      "patch",
+      "etcdcluster",
+      "x",
+      "--type=merge",
+      "--patch=spec: {tls: {mode: Required}}",
+    );
+    test.check(/a takeover is in progress/.test(refusal ?? ""), "TLS cannot be required meanwhile");
+    await application.moveTo(await ours(test));
+    await goOn(test, "Finish");
+    await reaches(test, "Finishing");
+    await test.kubectl("delete", "statefulset/etcd", "service/etcd", "service/etcd-headless", "secret/etcd");
+    await reaches(test, "Finished");
+    await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
+    test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only its own members are left");
+    await application.judge(test);
+  },
+};
+
+export const giveBackEtcd: Scenario = {
+  id: "takeover-back",
+  title: "a takeover gives back when told to, and before a foreground deletion",
+  run: async (test) => {
+    await using application = new Application();
+    await join(test, application, 1);
+    await reaches(test, "Holding");
+    await goOn(test, "GiveBack");
+    await reaches(test, "GivenBack");
+    test.check((await memberNames(application)) === "etcd-0", "etcd is alone again");
+    await goOn(test, "Hold");
+    await reaches(test, "Holding");
+    await test.kubectl("delete", "etcdcluster", "x", "--cascade=foreground", "--timeout=110s");
+    test.check((await memberNames(application)) === "etcd-0", "etcd is alone after the deletion");
+    const left = () =>
+      test.kubectl("get", "pods,statefulsets,services,configmaps", "-l", "kvorum.io/cluster=x", "-o=name");
+    await waitUntil("the cluster's objects are gone", async () => (await left()).trim() === "" || undefined, PATIENCE);
+    await application.judge(test);
+  },
+};

@@ -1,0 +1,168 @@
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { namespaceUrl } from "../../../../operator/etcd/namespace-url.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
+import { course, killedAtEach } from "./course.ts";
+import { Simulation } from "./simulation.ts";
+import { isWell } from "./situations.ts";
+
+const ENDPOINTS = ["http://etcd:2379"];
+let simulation;
+let raft;
+const phase = () => simulation.cluster().status.takeOver?.phase;
+const ready = () => findCondition(simulation.cluster().status.conditions, "Ready");
+const hosts = () => raft.members.map(({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0]);
+const leader = () => hosts()[raft.members.findIndex(({ id }) => id === raft.leader)];
+const reaches = (wanted) => simulation.untilAtRest(`it is ${wanted}`, () => phase() === wanted);
+const goOn = (then) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { then } } } });
+const blocked = () => simulation.untilAtRest("it is blocked", () => ready()?.reason === "TakeOverBlocked");
+
+function setSource(isUp) {
+  for (const member of simulation.members.source.values()) member.isUp = isUp;
+}
+
+function ask({ size = 1, scheme = "http", ...spec } = {}) {
+  const bootstrap = { takeOver: { endpoints: ENDPOINTS } };
+  simulation.objects.create("clusters", etcdCluster({ replicas: size + 1, bootstrap, ...PLAIN, ...spec }));
+  raft = simulation.members.startSource(simulation.cluster().metadata.uid, size, scheme);
+}
+
+async function hold(options) {
+  ask(options);
+  await reaches("Holding");
+}
+
+async function finish() {
+  goOn("Finish");
+  await reaches("Finishing");
+  setSource(false);
+  await simulation.untilAtRest("it has finished", () => phase() === "Finished" && isWell(simulation));
+}
+
+describe("a takeover", () => {
+  beforeEach(async () => {
+    simulation = await Simulation.start();
+  });
+  afterEach(() => simulation.stop());
+
+  test("holds with a majority and the leader, and removes the source's members only once they have stopped", async () => {
+    await hold({ size: 3 });
+    expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
+    const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
+    expect(owners()).toEqual(["EtcdCluster", "ConfigMap"]);
+    goOn("Finish");
+    await simulation.after(0.01);
+    expect([hosts().length, ready().message]).toEqual([
+      7,
+      "waiting for you to stop etcd-0, etcd-1, etcd-2, which are then removed",
+    ]);
+    await finish();
+    expect([hosts(), owners()]).toEqual([["x-0", "x-1", "x-2", "x-3"], ["EtcdCluster"]]);
+    expect(simulation.objects.find("configMaps", "x-takeover")).toBeUndefined();
+  });
+
+  test("gives back, but not to members that are down, and can then begin again", async () => {
+    await hold();
+    setSource(false);
+    goOn("GiveBack");
+    await blocked();
+    expect(hosts()).toHaveLength(3);
+    setSource(true);
+    await reaches("GivenBack");
+    expect([hosts(), simulation.objects.list("claims"), simulation.cluster().status.clusterID]).toEqual([
+      ["etcd-0"],
+      [],
+      undefined,
+    ]);
+    goOn("Hold");
+    await reaches("Holding");
+    expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
+  });
+
+  test("gives back before a deletion and before hibernation", async () => {
+    await hold();
+    await simulation.lives({ replicas: 0 });
+    await reaches("GivenBack");
+    expect(hosts()).toEqual(["etcd-0"]);
+    simulation.objects.patch("clusters", "x", { spec: { replicas: 2 } });
+    await reaches("Holding");
+    simulation.objects.delete("clusters", "x");
+    await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+    expect([hosts(), simulation.objects.list("configMaps")]).toEqual([["etcd-0"], []]);
+  });
+
+  test("stops when something else removes its member, and goes on when that member's claim is deleted", async () => {
+    await hold();
+    raft.remove(raft.members[2].id);
+    await blocked();
+    expect(ready().message).toMatch(/removed x-1 .* preUpgradeJob|removed x-1 .*\(preUpgradeJob/);
+    simulation.objects.delete("claims", "data-x-1");
+    await simulation.untilAtRest("it holds again", () => ready().reason === "TakeOverHolding");
+    expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
+  });
+
+  test.each([
+    [
+      "peers with TLS",
+      { scheme: "https" },
+      'not a plain URL of a Service in this namespace: use "kubectl kvorum import"',
+    ],
+    [
+      "another namespace",
+      { bootstrap: { takeOver: { endpoints: ["http://etcd.other.svc:2379"] } } },
+      "http://etcd.other.svc:2379 is not",
+    ],
+    ["too few members", { size: 3, replicas: 3 }, "set spec.replicas to at least 4"],
+    ["required TLS", { tls: { mode: "Required" } }, "set spec.tls.mode to Optional"],
+    ["another release", { server: { compatibility: "v3.7" } }, "set spec.server.compatibility to v3.6"],
+    [
+      "a missing Secret",
+      { bootstrap: { takeOver: { endpoints: ENDPOINTS, userSecretRef: { name: "root" } } } },
+      "the Secret root does not exist",
+    ],
+  ])("refuses %s, and changes nothing", async (_what, options, words) => {
+    ask(options);
+    await blocked();
+    expect(ready().message).toContain(words);
+    expect([raft.everMembers, phase(), simulation.objects.list("pods")]).toEqual([1, undefined, []]);
+  });
+});
+
+test.each([
+  ["http://etcd:2379", "http://etcd.ns.svc:2379"],
+  ["http://etcd-0.etcd:2379/", "http://etcd-0.etcd.ns.svc:2379"],
+  ["http://etcd.ns:2379", "http://etcd.ns.svc:2379"],
+  ["http://ETCD-0.etcd.ns.svc.cluster.local:2380", "http://etcd-0.etcd.ns.svc:2380"],
+  ["http://etcd.ns.svc.example.com:2379", "http://etcd.ns.svc:2379"],
+  ["http://ns.svc.other.svc:2379", undefined],
+  ["http://etcd-0.etcd.other:2379", undefined],
+  ["http://10.0.0.1:2379", undefined],
+  ["http://[::1]:2379", undefined],
+  ["http://localhost:2379", undefined],
+  ["https://etcd:2379", undefined],
+])("the operator calls %s as %s", (url, called) => {
+  expect(namespaceUrl(url, "ns")).toBe(called);
+});
+
+const SITUATIONS = {
+  finishing: finish,
+  "giving back": async () => {
+    goOn("GiveBack");
+    await reaches("GivenBack");
+  },
+};
+
+test.runIf(process.env["KVORUM_TAKEOVER"] === "all").each(Object.keys(SITUATIONS))(
+  "%s ends the same wherever the operator is killed",
+  { timeout: 900_000 },
+  async (name) => {
+    const run = async () => {
+      await hold();
+      await SITUATIONS[name]();
+    };
+    const situation = { name, prepare: async (started) => void (simulation = started), run };
+    const whole = await course(situation);
+    expect(await killedAtEach(situation, whole)).toEqual([]);
+    process.stdout.write(`${name}: killed at ${whole.moments.length} moments\n`);
+  },
+);
