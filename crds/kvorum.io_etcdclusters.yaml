@@ -1140,7 +1140,7 @@ spec:
                           default: password
                           maxLength: 253
                           pattern: ^[A-Za-z0-9_-][A-Za-z0-9._-]*$
-                        then:
+                        goal:
                           type: string
                           description: What follows the join. Hold keeps both sets of members. Finish removes each of the etcd's members once you have stopped it. GiveBack removes this cluster's members.
                           enum:

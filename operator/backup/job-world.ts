@@ -13,6 +13,8 @@ export interface JobWorld {
   readonly now: () => Date;
   readonly pause: (ms: number) => Promise<void>;
   readonly log: (line: string) => void;
+  /** Reports progress that touches no local file. */
+  readonly countBytes?: (bytes: number) => void;
 }
 
 /** The machine that we run on. */

@@ -24,6 +24,7 @@ export class StallWatch {
     this.world = {
       ...world,
       disk: { ...world.disk, open: async (path, mode) => this.#metered(await world.disk.open(path, mode)) },
+      countBytes: (bytes) => void (this.#bytes += bytes),
       openMemberStore: async (folder) =>
         meteredStore(await world.openMemberStore(folder), (_, bytes) => {
           this.#bytes += bytes;

@@ -24,8 +24,11 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
       const { runArchiver } = await import("../backup/archive/archive-command.ts");
       const stop = new AbortController();
       for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
-      const log = (line: string): void => out(`${new Date().toISOString()} ${line}\n`);
-      await runArchiver({ ...flags, periodMs, keepMs }, log, stop.signal);
+      await runArchiver(
+        { ...flags, periodMs, keepMs },
+        (line) => out(`${new Date().toISOString()} ${line}\n`),
+        stop.signal,
+      );
     });
 }
 

@@ -46,9 +46,10 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     });
 }
 
+const read = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
+
 function loginOf({ passwordFile, userFile = "" }: Given): BackupUploadFlags["user"] {
   if (passwordFile === undefined) return undefined;
-  const read = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n$/, "");
   return { name: existsSync(userFile) ? read(userFile) : "root", password: read(passwordFile) };
 }
 

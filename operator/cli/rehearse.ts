@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Command } from "commander";
-import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import type { RehearseOptions } from "../backup/rehearsal/rehearse.ts";
 import type { JobEnvironment } from "../backup/run-job.ts";
 import { PORTS } from "../types/names.ts";
@@ -41,9 +40,10 @@ async function work(options: RehearseOptions, environment: JobEnvironment): Prom
   const { rehearse } = await import("../backup/rehearsal/rehearse.ts");
   const { jobErrorOf } = await import("../backup/job-error.ts");
   const { failedResult, finishJob } = await import("../backup/job-result.ts");
+  const { jobWorld } = await import("../backup/job-world.ts");
   const result = await rehearse(options, environment.log).then(
     (passed) => ({ ok: true, command: "rehearse", ...passed }) as const,
     (error: unknown) => failedResult(jobErrorOf(error)),
   );
-  return finishJob(nodeDisk, environment, result);
+  return finishJob(jobWorld(environment.log).disk, environment, result);
 }

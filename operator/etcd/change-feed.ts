@@ -73,7 +73,7 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
             const { key, lease } = kv;
             return [
               {
-                isDeletion: Number(type) === DELETE,
+                isDeletion: type === DELETE,
                 key,
                 value: kv.value,
                 createRevision,

@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import type { Agent, OutgoingHttpHeaders } from "node:http";
 import type { RequestOptions } from "node:https";
 import { delimiter } from "node:path";
@@ -39,7 +38,7 @@ export function kubeconfigConnection(choice: KubeconfigChoice): Connection {
 function load({ file, context }: KubeconfigChoice): KubeConfig {
   const config = new KubeConfig();
   try {
-    const listed = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => existsSync(path));
+    const listed = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
     if (file !== undefined) config.loadFromFile(file);
     else if (listed.length > 0) for (const path of listed) mergeFile(config, path);
     else config.loadFromDefault();
@@ -59,7 +58,12 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
 /** As in kubectl, the first file that defines a name or the current context wins. The library refuses a name that comes twice. */
 function mergeFile(config: KubeConfig, path: string): void {
   const added = new KubeConfig();
-  added.loadFromFile(path);
+  try {
+    added.loadFromFile(path);
+  } catch (error) {
+    // kubectl skips a file that does not exist.
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+  }
   config.clusters = [...config.clusters, ...added.clusters];
   config.users = [...config.users, ...added.users];
   config.contexts = [...config.contexts, ...added.contexts];

@@ -103,7 +103,10 @@ export class ClusterMetrics {
       () => this.#seriesOf(({ conditions }) => reasonSeries(conditions)),
       [...cluster, "type", "reason"],
     );
-    const member = [...cluster, "member"];
+    this.#addMemberGauges(registry, [...cluster, "member"]);
+  }
+
+  #addMemberGauges(registry: Registry, member: readonly string[]): void {
     const eachMember = (name: string, help: string, read: (sample: MemberSample) => number | undefined): void =>
       registry.gaugeOf(name, help, () => this.#seriesOf(({ members }) => memberSeries(members, read)), member);
     eachMember("kvorum_cluster_member_leader", "1 if the member is the leader.", ({ isLeader }) => Number(isLeader));

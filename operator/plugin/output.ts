@@ -21,9 +21,10 @@ export function withoutManagedFields<T extends KubeObject>(object: T): T {
   return { ...object, metadata: { ...object.metadata, managedFields: undefined } };
 }
 
+const width = (cell = ""): number => stripVTControlCharacters(cell).length;
+
 /** Aligns cells in columns, as kubectl does. Colours take no width. */
 export function table(rows: readonly (readonly string[])[]): string {
-  const width = (cell = ""): number => stripVTControlCharacters(cell).length;
   const widths = (rows[0] ?? []).map((_, at) => rows.reduce((most, row) => Math.max(most, width(row[at])), 0));
   const padded = (cell: string, at: number): string => cell + " ".repeat((widths[at] ?? 0) - width(cell));
   return rows.map((row) => `${row.map(padded).join("   ").trimEnd()}\n`).join("");
@@ -49,10 +50,11 @@ export function relativeTime(time: string, nowMs: number): string {
   return seconds > 0 ? `in ${span}` : `${span} ago`;
 }
 
+const escaped = (text: string, encoding: BufferEncoding): string =>
+  Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
+
 /** Clients choose the keys, so a control character must not reach the terminal. */
 export function printable(bytes: Uint8Array): string {
-  const escaped = (text: string, encoding: BufferEncoding): string =>
-    Buffer.from(text, encoding).toString("hex").replaceAll(/../g, "\\x$&");
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const text = buffer.toString();
   return text.includes("\uFFFD")

@@ -25,7 +25,7 @@ export const CLUSTER_REASONS = {
   Adopting: "the cluster is adopting the members that a deleted EtcdCluster of the same name left behind",
   AdoptionBlocked: "the volumes in spec.bootstrap.adopt do not exist, or a majority of their members is not running",
   TakingOver: "the members are replacing those of a running etcd",
-  TakeOverHolding: "the members have joined a running etcd, and wait for spec.bootstrap.takeOver.then",
+  TakeOverHolding: "the members have joined a running etcd, and wait for spec.bootstrap.takeOver.goal",
   TakeOverBlocked: "a takeover cannot begin or continue without manual intervention",
   GivingBack: "the members are leaving the etcd that they had joined",
   GivenBack: "the members have left the etcd that they had joined",

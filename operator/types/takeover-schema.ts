@@ -10,7 +10,7 @@ export const TAKE_OVER = {
   required: ["endpoints"],
   properties: {
     ...EXTERNAL_PROPERTIES,
-    then: {
+    goal: {
       type: "string",
       description:
         "What follows the join. Hold keeps both sets of members. Finish removes each of the etcd's members once you have stopped it. GiveBack removes this cluster's members.",

@@ -110,9 +110,10 @@ export class ArchivedCluster {
   }
 }
 
+const text = (bytes) => Buffer.from(bytes).toString();
+
 /** Keys in a form that compares well. */
 export function keyLines(kvs) {
-  const text = (bytes) => Buffer.from(bytes).toString();
   return kvs
     .map((kv) => [text(kv.key), text(kv.value), kv.createRevision, kv.modRevision, kv.version, kv.lease].join(" "))
     .toSorted();

@@ -32,11 +32,16 @@ export function chainFrom(
 /** The windows of a timeline, oldest first. */
 export function windowsOf({ segments, bases }: Pick<Catalog, "segments" | "bases">): readonly Window[] {
   const windows: Window[] = [];
+  // Segments that were read from the cluster's history have no time.
+  const marked = segments.filter(({ timeMs }) => timeMs > 0);
+  const firstMarkMs = marked.reduce((first, { timeMs }) => Math.min(first, timeMs), Infinity);
   for (const { revision, completedAt } of bases) {
     if (revision <= (windows.at(-1)?.to[1] ?? 0)) continue;
     const last = chainFrom(segments, revision).at(-1)?.last ?? revision;
-    const fromMs = Date.parse(completedAt) + MARK_DELAY_MS;
-    const times = segments.filter((segment) => segment.last === last).map(({ timeMs }) => timeMs);
+    const fromMs = Math.max(Date.parse(completedAt) + MARK_DELAY_MS, marked.length > 0 ? firstMarkMs : 0);
+    const times = marked
+      .filter((segment) => segment.last >= revision && segment.last <= last)
+      .map(({ timeMs }) => timeMs);
     const toMs = times.reduce((a, b) => Math.max(a, b), times[0] ?? fromMs);
     windows.push({ from: [fromMs, revision], to: [toMs, last] });
   }

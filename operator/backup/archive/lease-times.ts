@@ -3,7 +3,8 @@ import type { ChangeFeed } from "../../etcd/change-feed.ts";
 
 const REQUESTS_MAX = 16;
 /** A segment waits this long for the last answers. A lease without one gets a default time when it is restored. */
-const PATIENCE_MS = 2000;
+const PATIENCE_MS = 5000;
+const RETRY_MS = 200;
 
 /** The granted times of the leases of one segment. It asks as soon as a write names a lease, because the lease may expire soon. */
 export class LeaseTimes {
@@ -11,6 +12,7 @@ export class LeaseTimes {
   readonly #seconds = new Map<bigint, number>();
   readonly #waiting = new Set<bigint>();
   readonly #workers = new Set<Promise<void>>();
+  #isOver = false;
 
   constructor(feed: Pick<ChangeFeed, "leaseSeconds">) {
     this.#feed = feed;
@@ -28,6 +30,7 @@ export class LeaseTimes {
   /** The times that are known, by ID. */
   async finish(): Promise<Record<string, number>> {
     await Promise.race([Promise.all(this.#workers), sleep(PATIENCE_MS, undefined, { ref: false })]);
+    this.#isOver = true;
     this.#waiting.clear();
     return Object.fromEntries(
       [...this.#seconds].flatMap(([id, seconds]) => (seconds > 0 ? [[String(id), seconds]] : [])),
@@ -37,7 +40,10 @@ export class LeaseTimes {
   async #work(): Promise<void> {
     for (const id of this.#waiting) {
       this.#waiting.delete(id);
-      this.#seconds.set(id, await this.#feed.leaseSeconds(id).catch(() => 0));
+      const seconds = await this.#feed.leaseSeconds(id).catch(() => undefined);
+      if (seconds !== undefined) this.#seconds.set(id, seconds);
+      else if (!this.#isOver)
+        await sleep(RETRY_MS, undefined, { ref: false }).then(() => this.#isOver || this.#waiting.add(id));
     }
   }
 }

@@ -91,7 +91,7 @@ async function leaseRows({ base, newer }: MergeParts, baseLeases: ReadonlySet<bi
 
 async function metaRows({ base, target }: MergeParts): Promise<readonly BboltRow[]> {
   const replaced = [META.scheduledCompactRevision, META.finishedCompactRevision];
-  const rows = (await Array.fromAsync(base.rows("meta"))).flat();
+  const rows = await allRows(base, "meta");
   return [
     ...rows.filter(([key]) => !replaced.some((name) => equalBytes(name, key))),
     ...replaced.map((name) => [name, encodeRevision(target, 0, false)] as const),
@@ -99,7 +99,13 @@ async function metaRows({ base, target }: MergeParts): Promise<readonly BboltRow
 }
 
 async function valueOf(reader: BboltReader, bucket: string, name: Uint8Array): Promise<Uint8Array | undefined> {
-  return (await Array.fromAsync(reader.rows(bucket))).flat().find(([key]) => equalBytes(key, name))?.[1];
+  return (await allRows(reader, bucket)).find(([key]) => equalBytes(key, name))?.[1];
+}
+
+async function allRows(reader: BboltReader, bucket: string): Promise<readonly BboltRow[]> {
+  const all: BboltRow[] = [];
+  for await (const rows of reader.rows(bucket)) all.push(...rows);
+  return all;
 }
 
 function sorted(rows: readonly BboltRow[]): readonly BboltRow[] {

@@ -43,6 +43,7 @@ export class NewerRows {
     let damage: JobError | undefined;
     for (const [at, stored] of [...chain.entries()].toReversed()) {
       const segment = await ahead.pop();
+      from.world.countBytes?.(stored.size);
       const upcoming = chain[at - SEGMENTS_IN_FLIGHT];
       if (upcoming) ahead.unshift(fetch(upcoming));
       if (segment instanceof JobError && segment.code === "Damaged") damage = damagedSegment(catalog, stored, segment);
@@ -82,12 +83,15 @@ export class NewerRows {
       if (!this.#changed.setIfAbsent(key, row)) continue;
       // A compaction keeps the deletions of its own revision, for watchers that start there.
       if (isTombstone && main < target) continue;
-      if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, header.leases[String(lease)] ?? 0);
+      if (lease !== 0n && !this.leases.has(lease)) this.leases.set(lease, 0);
       const name = encodeRevision(main, sub, isTombstone);
       const lengths = Buffer.allocUnsafe(LENGTHS_BYTES);
       lengths.writeUInt32BE(record.length, lengths.writeUInt8(name.length));
       kept.push(record, name, lengths);
     }
+    // The archiver may have missed a lease's time for one segment, and learned it for an earlier one.
+    for (const [id, seconds] of Object.entries(header.leases))
+      if (this.leases.get(BigInt(id)) === 0) this.leases.set(BigInt(id), seconds);
     const chunk = Buffer.concat(kept.toReversed());
     await this.#file.write([chunk], this.#position);
     this.#chunks.push({ position: this.#position, length: chunk.length });

@@ -12,6 +12,8 @@ const AUTH_EVERY_MS = 60_000;
 /** An idle cluster gets a segment with marks alone this often. */
 const IDLE_PERIOD_MS = 300_000;
 const RETRY_MS = 500;
+/** A failure is over when a read succeeds this much later, and nothing has failed meanwhile. */
+const QUIET_MS = 3000;
 
 export interface RecorderOptions {
   readonly feed: ChangeFeed;
@@ -23,8 +25,6 @@ export interface RecorderOptions {
 
 /** Watches a cluster, and cuts its changes into segments. It only reads, so nothing here can hold the cluster up. */
 export class Recorder {
-  /** Why the cluster cannot be read. */
-  problem: string | undefined;
   lastGap: string | undefined;
   /** The latest read of the cluster's revision. */
   latest: Mark | undefined;
@@ -33,6 +33,7 @@ export class Recorder {
   readonly #options: RecorderOptions;
   readonly #open: OpenSegment;
   #leases: LeaseTimes;
+  #failure: { readonly message: string; readonly atMs: number } | undefined;
   #authRevision: number | undefined;
   /** The first segment is stored at once, so that the archive has a beginning. */
   #sealedMs = -Infinity;
@@ -44,6 +45,12 @@ export class Recorder {
     this.#options = options;
     this.#open = new OpenSegment(revision);
     this.#leases = new LeaseTimes(options.feed);
+  }
+
+  /** Why the cluster cannot be read. A watch that keeps failing counts even while other reads succeed. */
+  get problem(): string | undefined {
+    const isOver = this.#failure && (this.latest?.[0] ?? 0) - this.#failure.atMs >= QUIET_MS;
+    return isOver ? undefined : this.#failure?.message;
   }
 
   /** Runs until the signal, and then hands over what is left. */
@@ -66,7 +73,7 @@ export class Recorder {
       } catch (error) {
         const problem = messageOf(error);
         if (problem !== this.problem && !signal.aborted) this.#options.log(`cannot read the cluster: ${problem}`);
-        this.problem = problem;
+        this.#failure = { message: problem, atMs: Date.now() };
       }
       await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
     }
@@ -104,7 +111,6 @@ export class Recorder {
     const revision = await this.#options.feed.revision();
     this.latest = [Date.now(), revision];
     this.#open.mark(this.latest);
-    this.problem = undefined;
     if (this.#sealedMs === -Infinity) this.#sealIfDue();
   }
 

@@ -38,7 +38,13 @@ export async function resolveTarget(
 /** The revision that the cluster had at a time: that of the last mark up to it. */
 export async function pointAt(from: SegmentStore, catalogs: readonly Catalog[], timeMs: number): Promise<Point> {
   const when = new Date(timeMs).toISOString();
-  const [next] = catalogs
+  const running = catalogs.filter(
+    ({ segments }) =>
+      segments.some((each) => each.timeMs >= timeMs) &&
+      segments.some((each) => each.timeMs > 0 && each.timeMs <= timeMs),
+  );
+  requireOneCluster(running, `were running at ${when}`, "set fromArchive.clusterUID");
+  const [next] = (running.length > 0 ? running : catalogs)
     .flatMap((catalog) => catalog.segments.map((segment) => ({ catalog, segment })))
     .filter(({ segment }) => segment.timeMs >= timeMs)
     .toSorted((a, b) => a.segment.timeMs - b.segment.timeMs);
@@ -78,9 +84,21 @@ async function marksOf(
   return marks.toSorted((a, b) => a[0] - b[0]);
 }
 
+function endOf({ segments }: Catalog, field: "timeMs" | "last"): number {
+  return segments.reduce((end, segment) => Math.max(end, segment[field]), 0);
+}
+
+/** A lost cluster may have been created again, empty, and two Kubernetes clusters may share a store. */
+function requireOneCluster(catalogs: readonly Catalog[], what: string, advice: string): void {
+  if (new Set(catalogs.map(({ timeline }) => timeline.clusterUid)).size <= 1) return;
+  const ends = catalogs.map(
+    (each) => `UID ${each.timeline.clusterUid} until ${new Date(endOf(each, "timeMs")).toISOString()}`,
+  );
+  throw new JobError("TargetNotCovered", `several EtcdClusters of this name ${what} (${ends.join(", ")}): ${advice}`);
+}
+
 function newestPoint(catalogs: readonly Catalog[]): Point {
-  const endOf = ({ segments }: Catalog, field: "timeMs" | "last"): number =>
-    segments.reduce((end, segment) => Math.max(end, segment[field]), 0);
+  requireOneCluster(catalogs, "have an archive", "name a time, or set fromArchive.clusterUID");
   const catalog = catalogs.reduce((a, b) => (endOf(b, "timeMs") > endOf(a, "timeMs") ? b : a));
   return { catalog, revision: Math.max(endOf(catalog, "last"), catalog.bases.at(-1)?.revision ?? 0) };
 }

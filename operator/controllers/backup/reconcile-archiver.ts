@@ -77,6 +77,8 @@ async function unsharedVolume(
   return { reason: "StoreNotShared", message };
 }
 
+const starting = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
+
 async function askArchiver(
   { informers, askPeer }: ControllerWorld,
   { schedule, cluster }: ArchiveWork,
@@ -91,7 +93,6 @@ async function askArchiver(
     .toSorted(
       (a, b) => Date.parse(b.metadata.creationTimestamp ?? "") - Date.parse(a.metadata.creationTimestamp ?? ""),
     );
-  const starting = (message: string): ObservedArchiver => ({ trouble: { reason: "ArchiverNotRunning", message } });
   if (!pod) return starting(`${deployment} has no pod yet: if this lasts, check its events`);
   const [ip, trouble] = [pod.status?.podIP, kubeletTrouble(pod)];
   if (!ip || trouble !== undefined)

@@ -56,7 +56,7 @@ export async function reconcileRehearsal(world: ControllerWorld, observed: Obser
       BY_CLUSTER,
       keyText({ ...metadata, name: job.metadata.labels?.[LABELS.cluster] ?? "" }),
     );
-    const { uid = "", annotations, creationTimestamp = "" } = job.metadata;
+    const { uid, annotations, creationTimestamp = "" } = job.metadata;
     const backup = annotations?.[ANNOTATIONS.rehearsalOf] ?? "";
     const running = {
       uid,

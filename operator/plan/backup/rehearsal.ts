@@ -47,10 +47,11 @@ export interface RehearsalReport {
 }
 
 /** A change of the spec repeats a rehearsal that did not pass. */
-export function isRehearsalDue({ schedule: { metadata, status }, nowMs }: ObservedSchedule): boolean {
+export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
+  const { metadata, status } = schedule;
   const { nextTime, jobUID } = status?.rehearsal ?? {};
   if (jobUID === undefined) return true;
-  if (status?.observedGeneration !== metadata.generation && !hasPassed({ status })) return true;
+  if (status?.observedGeneration !== metadata.generation && !hasPassed(schedule)) return true;
   return Date.parse(nextTime ?? "") <= nowMs;
 }
 
@@ -66,7 +67,7 @@ export function backupToRehearse({ schedule, ended, backups }: ObservedSchedule)
   return backups.find(({ metadata }) => metadata.name === name);
 }
 
-function hasPassed({ status }: Pick<EtcdBackupSchedule, "status">): boolean {
+function hasPassed({ status }: EtcdBackupSchedule): boolean {
   return findCondition(status?.conditions, TYPE)?.status === "True";
 }
 

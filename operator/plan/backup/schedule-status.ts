@@ -76,6 +76,11 @@ function readiness({ times, obstacle, backups }: ObservedSchedule, ended: Observ
   if (times.kind === "Invalid") return notReady("InvalidSchedule", times.problem);
   const next = `the next backup is due at ${timestamp(times.nextMs)}`;
   if (obstacle) return notReady(obstacle.reason, `${obstacle.message}: no backup can start; ${next}`);
+  // Such a backup waits for ever, and no EtcdCluster reports it.
+  const waiting = backups
+    .flatMap(({ status }) => findCondition(status?.conditions, "Complete") ?? [])
+    .find(({ reason }) => reason === "SecretNotFound" || reason === "SecretNotAllowed");
+  if (waiting) return notReady(waiting.reason, waiting.message);
   const last = ended.toSorted((a, b) => b.endedMs - a.endedMs)[0];
   if (last?.outcome !== "Failed") return { status: "True", reason: "Scheduled", message: next };
   const failed = backups.find(({ metadata }) => metadata.name === last.name);

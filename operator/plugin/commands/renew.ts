@@ -73,9 +73,10 @@ function annotated(claim: Claim, value: string | undefined): Write {
   const { metadata } = claim;
   const { [ANNOTATIONS.renew]: _before, ...others } = metadata.annotations ?? {};
   const annotations = { ...others, ...(value !== undefined && { [ANNOTATIONS.renew]: value }) };
+  const object = { ...claim, metadata: { ...metadata, annotations } };
   return {
     kind: claimKind,
-    object: { ...claim, metadata: { ...metadata, annotations } },
+    object,
     patch: { metadata: { uid: metadata.uid, annotations: { [ANNOTATIONS.renew]: value ?? null } } },
   };
 }

@@ -35,5 +35,5 @@ async function archive(folder: string, files: ReadonlyMap<string, string>): Prom
   const tar = pack();
   for (const [path, text] of files) tar.entry({ name: `${folder}/${path}` }, text);
   tar.finalize();
-  return gzipSync(await buffer(tar as unknown as NodeJS.ReadableStream));
+  return gzipSync(await buffer(tar));
 }

@@ -65,8 +65,9 @@ function redactedTermination(state: { readonly message?: string }): object {
   return state.message === undefined ? state : { ...state, message: redactedLog(state.message) };
 }
 
+const isKnown = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
+
 function redactedAnnotations(annotations: Record<string, string>): Record<string, string> {
-  const isKnown = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
   return Object.fromEntries(Object.entries(annotations).map(([name, text]) => [name, isKnown(name) ? text : REDACTED]));
 }
 

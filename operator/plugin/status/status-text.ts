@@ -43,8 +43,9 @@ function overview(summary: ClusterSummary, nowMs: number, paint: Paint): readonl
   ];
 }
 
+const share = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
+
 function spaceText({ members, volumeSize }: ClusterSummary): string {
-  const share = ({ dbSizeBytes = 0, quotaBytes = Infinity }: MemberSummary): number => dbSizeBytes / quotaBytes;
   const [fullest] = members.toSorted((a, b) => share(b) - share(a));
   const volumes = `volumes of ${volumeSize ?? UNKNOWN}`;
   if (fullest?.dbSizeBytes === undefined || fullest.quotaBytes === undefined) return volumes;

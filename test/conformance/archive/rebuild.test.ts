@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ArchivedCluster, keyLines } from "../../support/archived-cluster.ts";
 import { run } from "../../support/etcd-binaries.ts";
@@ -61,7 +61,9 @@ class History {
     const { kvs } = await this.client.kv.range({ ...ALL, revision });
     await this.client.kv.compact({ revision, physical: true });
     const { hash } = await this.client.maintenance.hashKV({ revision });
-    const ids = [...new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n))].toSorted((a, b) => Number(a - b));
+    const ids = [...new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n))].toSorted((a, b) =>
+      a < b ? -1 : 1,
+    );
     const leases = ids.map((id) => ({ id, ttlSeconds: this.grantedSeconds.get(id), remainingTtlSeconds: 0 }));
     this.expected.push({ revision: this.compacted, hashKV: hash, keys: keyLines(kvs), leases });
   }

@@ -32,7 +32,7 @@ test("a backup of etcd logs in, names a refused login, and reports the writes th
       workFolder: folder,
     };
     await backupUpload(flags, {
-      log: (line) => void (lines.push(line), onLine(line)),
+      log: (line) => onLine(line, lines.push(line)),
       resultFile: join(folder, "result"),
     });
     return JSON.parse(lines.at(-1));

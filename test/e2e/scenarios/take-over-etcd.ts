@@ -52,7 +52,7 @@ class Application {
     const lost = noWriteLost(writes, found);
     test.check(
       writes.length > 100 && lost.length === 0,
-      `none of ${writes.length} acknowledged writes is lost (${failures} failed) ${lost.slice(0, 3)}`,
+      `none of ${writes.length} acknowledged writes is lost (${failures} failed) ${lost.slice(0, 3).join("; ")}`,
     );
     await waitUntil(
       "the watcher has caught up",
@@ -75,8 +75,8 @@ class Application {
   }
 }
 
-const goOn = (test, then) =>
-  test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=spec: {bootstrap: {takeOver: {then: ${then}}}}`);
+const goOn = (test, goal) =>
+  test.kubectl("patch", "etcdcluster", "x", "--type=merge", `--patch=spec: {bootstrap: {takeOver: {goal: ${goal}}}}`);
 const status = async (test) => JSON.parse(await test.kubectl("get", "etcdcluster", "x", "-o=json")).status;
 const reaches = (test, phase) =>
   waitUntil(

@@ -72,11 +72,12 @@ test("a time includes no later write, and a damaged segment or a lost key is nam
   await expect(own.backUp({ revision: before })).rejects.toMatchObject({ code: "KeyNotFound" });
 });
 
+const name = (n) => `p/${String(n).padStart(4, "0")}/${"x".repeat(2000)}`;
+
 test("a deletion that arrives in many fragments is one revision, and undo brings its keys back", async () => {
   const own = await start();
   await own.startArchiver();
   await own.backUp();
-  const name = (n) => `p/${String(n).padStart(4, "0")}/${"x".repeat(2000)}`;
   for (let n = 0; n < 2000; n += 100) {
     const success = Array.from({ length: 100 }, (_, at) => ({
       request: { case: "requestPut", value: { key: Buffer.from(name(n + at)) } },

@@ -117,6 +117,9 @@ function effectsOf(step: Step, cached: World, isRefused: boolean): readonly Effe
     case "None":
     case "Wait":
       return [];
+    case "BeginTakeOver":
+    case "EndTakeOver":
+      throw new Error("takeovers are simulated in controllers/takeover.test.ts");
     case "ApplyObject":
       return [(world) => applyObject(world, step, cached.latched.life)];
     case "ScaleStatefulSet":

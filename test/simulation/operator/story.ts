@@ -83,6 +83,8 @@ export function tell({ step, reason }: Decision): string {
   switch (step.kind) {
     case "None":
     case "Wait":
+    case "BeginTakeOver":
+    case "EndTakeOver":
       return `${step.kind} ${reason}`;
     case "ScaleStatefulSet":
       return `${step.kind} ${step.replicas}`;

@@ -119,10 +119,7 @@ export async function observeCluster(
       ...(trouble !== undefined && { trouble }),
     },
     pods,
-    claims: objects.claims.map(({ ordinal, claim }) => ({
-      ...observedClaim(ordinal, claim, cluster),
-      ...claimRenewal(cluster, claim),
-    })),
+    claims: observedClaims(cluster, objects),
     members,
     ...(filling && { filling }),
     ...(replacement && { replacement }),
@@ -134,6 +131,13 @@ export async function observeCluster(
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
   return { observation, objects, parts, ...(source && { sourceClients: source.clients }) };
+}
+
+function observedClaims(cluster: EtcdCluster, { claims }: ClusterObjects): Observation["claims"] {
+  return claims.map(({ ordinal, claim }) => ({
+    ...observedClaim(ordinal, claim, cluster),
+    ...claimRenewal(cluster, claim),
+  }));
 }
 
 function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {

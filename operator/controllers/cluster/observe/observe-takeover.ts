@@ -35,17 +35,19 @@ export async function observeTakeOver(
   const { metadata, spec, status } = cluster;
   const asked = spec.bootstrap?.takeOver;
   const isBegun = isTakingOver(status);
-  if (!asked || (!isBegun && (status?.clusterID !== undefined || spec.bootstrap?.adopt !== undefined)))
-    return undefined;
+  // A restore in place removes the cluster ID for a while.
+  const hasOwnData =
+    status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
+  if (!asked || (!isBegun && (hasOwnData || spec.bootstrap?.adopt !== undefined))) return undefined;
   const settings = {
-    then: asked.then,
+    goal: asked.goal,
     isBegun,
     release: spec.server.compatibility ?? "v3.6",
     quotaBytes: quotaBytes(spec),
     hasTlsMode: spec.tls?.mode !== undefined,
   };
   const isIdle =
-    !isBegun && (asked.then === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
+    !isBegun && (asked.goal === "GiveBack" || spec.replicas === 0 || metadata.deletionTimestamp !== undefined);
   if (isIdle) return { takeOver: settings, members: undefined, clients: world.members };
   const { clients, trouble: ofSecret } = await logIn(world, metadata.namespace, asked);
   const listed = known ?? (await listSource(clients, cluster, asked));

@@ -1,7 +1,7 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { isFault } from "../../../kube/kube-error.ts";
 import { backupKind } from "../../../kube/kvorum-kinds.ts";
-import type { GrantSeed, Step } from "../../../plan/cluster/step.ts";
+import type { GrantJoin, GrantSeed, Step } from "../../../plan/cluster/step.ts";
 import { finalBackup, survivorBackup, type RequestedBackup } from "../../../resources/requested-backup.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdClusterStatus } from "../../../types/etcd-cluster-status.ts";
@@ -62,19 +62,11 @@ export async function executeStep(
       await failpoint("after-latch-cluster");
       return DONE;
     case "BeginTakeOver":
-      await beginTakeOver(world, cluster, step);
-      await failpoint("after-latch-cluster");
-      return DONE;
+      return beginTakeOver(world, cluster, step);
     case "EndTakeOver":
-      await endTakeOver(world, cluster, step);
-      return DONE;
-    case "GrantJoin": {
-      const { members = [], latched } = observed.observation;
-      if (latched.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
-      await grantJoin(world, cluster, step, { objects: observed.objects, members, clusterId: latched.clusterId });
-      await failpoint("after-grant-join");
-      return DONE;
-    }
+      return endTakeOver(world, cluster, step, observed);
+    case "GrantJoin":
+      return permitJoin(world, cluster, step, observed);
     case "AddLearner":
     case "Promote":
     case "MoveLeader":
@@ -125,6 +117,19 @@ async function foundCluster(
   await failpoint("after-latch-seed");
   await grantSeed(world, latched, step, objects);
   await failpoint("after-grant-seed");
+  return DONE;
+}
+
+async function permitJoin(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  step: GrantJoin,
+  { observation, objects }: Observed,
+): Promise<StepOutcome> {
+  const { members = [], latched } = observation;
+  if (latched.clusterId === undefined) throw new StepError("cannot join a member: the cluster ID is not known yet");
+  await grantJoin(world, cluster, step, { objects, members, clusterId: latched.clusterId });
+  await failpoint("after-grant-join");
   return DONE;
 }
 

@@ -1,3 +1,4 @@
+import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
 import { configMapKind } from "../../../kube/kinds.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
@@ -7,6 +8,8 @@ import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { anchorName, clusterLabels } from "../../../types/names.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { isOwnerless } from "../../own-object.ts";
+import type { Observed } from "../observe/observe-cluster.ts";
+import { DONE, type StepOutcome } from "./member-steps.ts";
 import { recordStatus } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
 
@@ -21,7 +24,7 @@ export async function beginTakeOver(
   world: ControllerWorld,
   cluster: EtcdCluster,
   { clusterId, members }: BeginTakeOver,
-): Promise<void> {
+): Promise<StepOutcome> {
   const { name, namespace } = cluster.metadata;
   const place = { namespace, name: anchorName(name) };
   const wanted = {
@@ -37,17 +40,24 @@ export async function beginTakeOver(
     clusterID: clusterId,
     takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members },
   });
+  await failpoint("after-latch-cluster");
+  return DONE;
 }
 
 /** Deletes the anchor, and records the end. A cluster that has given back is one that was never bootstrapped. */
-export async function endTakeOver(world: ControllerWorld, cluster: EtcdCluster, { phase }: EndTakeOver): Promise<void> {
+export async function endTakeOver(
+  world: ControllerWorld,
+  cluster: EtcdCluster,
+  { phase }: EndTakeOver,
+  { observation }: Observed,
+): Promise<StepOutcome> {
   const { client, informers } = world;
   const { name, namespace } = cluster.metadata;
   const anchor = await client.find(configMapKind, { namespace, name: anchorName(name) });
   if (anchor && anchor.metadata.uid === cluster.status?.takeOver?.anchorUID) {
-    // Orphan: after a deletion with --cascade=orphan, the anchor is the only owner of the objects.
+    // After a deletion with --cascade=orphan, the anchor is the only owner of pods that are meant to stay.
     const propagation =
-      phase === "Finished" && cluster.metadata.finalizers?.includes("orphan") === true ? "Orphan" : "Background";
+      phase === "Finished" && observation.cluster.deletion?.isOrphaning === true ? "Orphan" : "Background";
     await deleteObject(client, configMapKind, anchor, "same-object", { propagation });
   }
   const {
@@ -60,4 +70,5 @@ export async function endTakeOver(world: ControllerWorld, cluster: EtcdCluster, 
   } = cluster.status ?? {};
   const status = { ...(phase === "Finished" ? cluster.status : unfounded), takeOver: { phase } };
   await patchStatus(client, clusterKind, cluster, status, informers.clusters);
+  return DONE;
 }

@@ -10,7 +10,7 @@ import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
-import { sourceComplaint } from "../takeover/observed-takeover.ts";
+import { sourceComplaint } from "../takeover/source-members.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 

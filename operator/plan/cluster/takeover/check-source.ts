@@ -1,9 +1,11 @@
+import { MAX_REPLICAS } from "../../../types/etcd-cluster-spec.ts";
 import { ordinalOfPod } from "../../../types/names.ts";
 import { isAtLeast } from "../../../types/version-order.ts";
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Member, Observation } from "../observation.ts";
-import { sourceComplaint, sourceMembers, type SourceMember, type TakeOver } from "./observed-takeover.ts";
+import type { SourceMember, TakeOver } from "./observed-takeover.ts";
+import { sourceComplaint, sourceMembers } from "./source-members.ts";
 
 /** Earlier releases can have wrong member rows in their store (etcd issues 19557 and 20793), which a new member would load. */
 const OLDEST_ETCD = "3.5.26";
@@ -66,5 +68,7 @@ function specRefusal({ cluster }: Observation, takeOver: TakeOver, running: read
 /** With as many members as the source, stopping the source would lose the quorum. */
 export function sizeRefusal(wanted: number, sourceSize: number): string | undefined {
   if (wanted > sourceSize) return undefined;
+  if (sourceSize >= MAX_REPLICAS)
+    return `the etcd has ${String(sourceSize)} members, which this cluster cannot outnumber: shrink it, or ${IMPORT}`;
   return `set spec.replicas to at least ${String(sourceSize + 1)}, so that this cluster's members have a quorum without the etcd's ${String(sourceSize)}`;
 }

@@ -1,10 +1,10 @@
 import type { Decision } from "../decision.ts";
-import { act, RETRY_MS, wait } from "../make-decision.ts";
+import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
 import { isHealthy, leaderOf, memberName } from "../member-pod.ts";
 import { shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
 import { majority, type Quorate } from "../quorum.ts";
-import { sourceComplaint, sourceMembers } from "./observed-takeover.ts";
+import { SILENCE_MS, sourceComplaint, sourceMembers } from "./source-members.ts";
 
 /** Takes this cluster's members out of the source, one at a time, and then deletes their pods and claims. */
 export function giveBack(observation: Quorate): Decision {
@@ -16,16 +16,22 @@ export function giveBack(observation: Quorate): Decision {
   return leaveSource(observation, "start them again") ?? shrink(emptied) ?? stopping() ?? end("GivenBack");
 }
 
-/** A deleted cluster gives back first, because the source has no quorum without its members. */
+/**
+ * A deleted cluster gives back first, because the source has no quorum without its members. So does one that is deleted with
+ * `--cascade=orphan`: the objects look the same after a foreground deletion, which removes only their first owner.
+ */
 export function giveBackBeforeDeletion(observation: Observation): Decision | undefined {
-  const { takeOver, cluster, members, pods } = observation;
+  const { takeOver, cluster, members, pods, nowMs } = observation;
   if (takeOver?.isBegun !== true || !cluster.deletion) return undefined;
-  if (cluster.deletion.isOrphaning === true) return end("Finished");
-  if (takeOver.then === "Finish" && !canStandAlone(observation)) return end("Finished");
+  if (!members && pods.length === 0) return end("GivenBack");
+  if (takeOver.goal === "Finish" && !hasMajority(observation, ({ source }) => source?.kind !== "Silent")) {
+    const waiting = operation(observation, "Delete", "the source");
+    if (nowMs - waiting.startedMs >= SILENCE_MS) return end("Finished");
+    return wait("TakingOver", "making sure that the etcd's members have stopped", RETRY_MS.process, waiting);
+  }
   const remedy =
-    "start them again, or set spec.bootstrap.takeOver.then to Finish to delete the cluster without giving back";
+    "repair them, or stop them and set spec.bootstrap.takeOver.goal to Finish to delete the cluster without giving back";
   if (members) return leaveSource({ ...observation, members }, remedy) ?? end("GivenBack");
-  if (pods.length === 0) return end("GivenBack");
   return wait(
     "TakeOverBlocked",
     `cannot give back, because the etcd's members have no quorum: ${remedy}`,
@@ -39,9 +45,9 @@ export function end(phase: "Finished" | "GivenBack"): Decision {
   return act({ kind: "EndTakeOver", phase }, "GivingBack", "the etcd has only its own members again");
 }
 
-function canStandAlone(observation: Observation): boolean {
+function hasMajority(observation: Observation, isSo: (voter: Member) => boolean): boolean {
   const voters = sourceMembers(observation).filter(({ isLearner }) => !isLearner);
-  return voters.filter((voter) => isHealthy(observation, voter)).length >= majority(voters.length);
+  return voters.filter(isSo).length >= majority(voters.length);
 }
 
 /** Undefined once no member of this cluster is left. The server refuses a removal that would lose the quorum. */
@@ -53,11 +59,11 @@ function leaveSource(observation: Quorate, remedy: string): Decision | undefined
   if (!leaver) return undefined;
   const source = sourceMembers(observation);
   const heir = source.find((member) => !member.isLearner && isHealthy(observation, member));
-  if (!heir || !canStandAlone(observation)) {
+  if (!heir || !hasMajority(observation, (voter) => isHealthy(observation, voter))) {
     const complaints = source.flatMap((member) => sourceComplaint(member) ?? []).join("; ");
     const cause =
       source.length === 0
-        ? "the etcd has no members left: set spec.bootstrap.takeOver.then to Finish"
+        ? "the etcd has no members left: set spec.bootstrap.takeOver.goal to Finish"
         : `the etcd's members would have no quorum (${complaints}): ${remedy}`;
     return wait("TakeOverBlocked", `cannot give back, because ${cause}`, RETRY_MS.pod);
   }

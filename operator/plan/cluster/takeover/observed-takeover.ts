@@ -1,10 +1,9 @@
 import type { HexId } from "../../../types/hex-id.ts";
 import type { TakeOverSpec } from "../../../types/takeover-schema.ts";
-import type { Member, Observation } from "../observation.ts";
 
 /** A takeover that `spec.bootstrap.takeOver` asks for and that has not finished. The etcd that it joins is the source. */
 export interface TakeOver {
-  readonly then: TakeOverSpec["then"];
+  readonly goal: TakeOverSpec["goal"];
   /** Whether the status records it. Until then, nothing in the source has been changed. */
   readonly isBegun: boolean;
   /** Why the operator cannot list the source's members, or cannot log in there. */
@@ -32,18 +31,3 @@ export type SourceMember =
     }
   /** `Unusable`: it refuses the login, or has no URL that the operator may call. `Silent`: it does not respond. */
   | { readonly kind: "Unusable" | "Silent"; readonly message: string };
-
-/** The members that are not pods of this cluster. */
-export function sourceMembers({ members = [] }: Observation): readonly Member[] {
-  return members.filter(({ ordinal }) => ordinal === undefined);
-}
-
-/** What is wrong with a member of the source. Undefined if nothing is. */
-export function sourceComplaint({ id, name, source }: Member): string | undefined {
-  const who = name === "" ? `member ${id}` : name;
-  if (!source) return `member ${id} is not a pod of this cluster`;
-  if (source.kind !== "Running") return `${who} ${source.message}`;
-  return source.healthy && source.errors.length === 0
-    ? undefined
-    : `${who} is unhealthy (${source.errors.join(", ") || "no leader"})`;
-}

@@ -16,10 +16,8 @@ import { healthyVoters, majority, voters, type Quorate } from "../quorum.ts";
 import { steadyState } from "../steady-state.ts";
 import { beginTakeOver, sizeRefusal } from "./check-source.ts";
 import { end, giveBack } from "./give-back.ts";
-import { sourceMembers, type TakeOver } from "./observed-takeover.ts";
-
-/** A member of the source that is only restarting should not be removed: some images then join again as a new voter. */
-const SILENCE_MS = 15_000;
+import type { TakeOver } from "./observed-takeover.ts";
+import { SILENCE_MS, sourceMembers } from "./source-members.ts";
 
 /**
  * Plans a takeover: this cluster's members join a running etcd, hold beside its members, and then either replace them or
@@ -28,11 +26,11 @@ const SILENCE_MS = 15_000;
 export function takeOver(observation: Observation): Decision | undefined {
   const { takeOver: asked, cluster, members } = observation;
   if (!asked) return undefined;
-  const givesBack = asked.then === "GiveBack" || cluster.wanted === 0;
+  const givesBack = asked.goal === "GiveBack" || cluster.wanted === 0;
   if (!asked.isBegun) {
     if (cluster.wanted === 0) return undefined;
     const message =
-      "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.then to Hold";
+      "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.goal to Hold";
     return givesBack
       ? { step: { kind: "None" }, reason: "GivenBack", message }
       : (adopt(observation) ?? beginTakeOver(observation, asked));
@@ -44,14 +42,19 @@ export function takeOver(observation: Observation): Decision | undefined {
     return wait("TakeOverBlocked", message, RETRY_MS.pod, observation.latched.operation);
   }
   const quorate = { ...observation, members };
-  if (givesBack) return { ...giveBack(quorate), takeOverPhase: "GivingBack" };
-  return removeStopped(quorate, asked) ?? joinSource(quorate) ?? afterJoin(quorate, asked);
+  if (asked.goal === "Finish" && sourceMembers(observation).length === 0) return end("Finished");
+  return (
+    removeStopped(quorate, asked) ??
+    (givesBack
+      ? { ...giveBack(quorate), takeOverPhase: "GivingBack" }
+      : (joinSource(quorate) ?? afterJoin(quorate, asked)))
+  );
 }
 
-/** With `then: Finish`, removes a member of the source that has stopped. The other members must be a quorum by themselves. */
-function removeStopped(observation: Quorate, { then }: TakeOver): Decision | undefined {
+/** With `goal: Finish`, removes a member of the source that has stopped. The other members must be a quorum by themselves. */
+function removeStopped(observation: Quorate, { goal }: TakeOver): Decision | undefined {
   const stopped = sourceMembers(observation).find(({ source }) => source?.kind === "Silent");
-  if (then !== "Finish" || !stopped || ours(observation).length < majority(voters(observation).length))
+  if (goal !== "Finish" || !stopped || ours(observation).length < majority(voters(observation).length))
     return undefined;
   const leaving = operation(observation, "ScaleDown", `member ${stopped.id}`);
   const name = stopped.name === "" ? leaving.target : stopped.name;
@@ -68,7 +71,6 @@ function removeStopped(observation: Quorate, { then }: TakeOver): Decision | und
 }
 
 function joinSource(observation: Quorate): Decision | undefined {
-  if (sourceMembers(observation).length === 0 && observation.takeOver?.then === "Finish") return end("Finished");
   const tooFew = sizeRefusal(observation.cluster.wanted, sourceMembers(observation).length);
   const decision =
     foreignChanges(observation) ??
@@ -130,17 +132,17 @@ function unsettled(observation: Quorate): Decision | undefined {
   return decision.reason === "AsWanted" || decision.reason === "UpgradeWaiting" ? undefined : decision;
 }
 
-function afterJoin(observation: Quorate, { then }: TakeOver): Decision {
+function afterJoin(observation: Quorate, { goal }: TakeOver): Decision {
   const names = sourceMembers(observation)
     .map(({ name }) => name)
     .join(", ");
-  if (then === "Finish")
+  if (goal === "Finish")
     return {
       ...wait("TakingOver", `waiting for you to stop ${names}, which are then removed`, RETRY_MS.pod),
       takeOverPhase: "Finishing",
     };
   const message =
-    "this cluster's members are a quorum by themselves: move the clients, and set spec.bootstrap.takeOver.then to Finish or GiveBack";
+    "this cluster's members are a quorum by themselves: move the clients, and set spec.bootstrap.takeOver.goal to Finish or GiveBack";
   return { step: { kind: "None" }, reason: "TakeOverHolding", message, takeOverPhase: "Holding" };
 }
 

@@ -80,6 +80,7 @@ test("an external etcd is backed up and rehearsed without a cluster, once its Se
   await rehearses({ clusterRef: { name: "shop" }, external });
   const [{ status }] = simulation.objects.list("backups");
   expect([status.phase, restorable().reason]).toEqual(["Pending", "NoBackup"]);
+  expect(findCondition(schedule().status.conditions, "Ready").reason).toBe("SecretNotAllowed");
   expect(status.message).toContain("kubectl label secret root -n ns kvorum.io/external-etcd=true");
   simulation.objects.patch("secrets", "root", { metadata: { labels: { "kvorum.io/external-etcd": "true" } } });
   await passes(40 / 86_400);

@@ -195,8 +195,8 @@ export class SimulatedMembers {
     const [first, ...others] = hosts.map((host) => `${scheme}://${host}.cluster.local:2380`);
     this.#found(clusterUid, first);
     const raft = this.rafts.get(clusterUid);
-    for (const peerUrl of others)
-      raft.members.push({ ...raft.members[0], id: hexId(BigInt(raft.members.length)), peerUrl });
+    for (const url of others)
+      raft.members.push({ ...raft.members[0], id: hexId(BigInt(raft.members.length)), peerUrl: url });
     for (const [at, host] of hosts.entries()) this.source.set(host, { id: raft.members[at].id, raft, isUp: true });
     return raft;
   }

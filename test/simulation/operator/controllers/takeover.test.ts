@@ -14,7 +14,7 @@ const ready = () => findCondition(simulation.cluster().status.conditions, "Ready
 const hosts = () => raft.members.map(({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0]);
 const leader = () => hosts()[raft.members.findIndex(({ id }) => id === raft.leader)];
 const reaches = (wanted) => simulation.untilAtRest(`it is ${wanted}`, () => phase() === wanted);
-const goOn = (then) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { then } } } });
+const goOn = (goal) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { goal } } } });
 const blocked = () => simulation.untilAtRest("it is blocked", () => ready()?.reason === "TakeOverBlocked");
 
 function setSource(isUp) {
@@ -91,6 +91,18 @@ describe("a takeover", () => {
     expect([hosts(), simulation.objects.list("configMaps")]).toEqual([["etcd-0"], []]);
   });
 
+  test("with Finish, a deletion still gives back to a source that was only briefly down", async () => {
+    await hold();
+    goOn("Finish");
+    await reaches("Finishing");
+    setSource(false);
+    simulation.objects.delete("clusters", "x");
+    simulation.beforeTurn = () =>
+      simulation.objects.find("clusters", "x")?.status.operation?.type === "Delete" && setSource(true);
+    await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+    expect(hosts()).toEqual(["etcd-0"]);
+  });
+
   test("stops when something else removes its member, and goes on when that member's claim is deleted", async () => {
     await hold();
     raft.remove(raft.members[2].id);
@@ -144,6 +156,10 @@ test.each([
   expect(namespaceUrl(url, "ns")).toBe(called);
 });
 
+async function prepare(started) {
+  simulation = started;
+}
+
 const SITUATIONS = {
   finishing: finish,
   "giving back": async () => {
@@ -152,17 +168,11 @@ const SITUATIONS = {
   },
 };
 
-test.runIf(process.env["KVORUM_TAKEOVER"] === "all").each(Object.keys(SITUATIONS))(
-  "%s ends the same wherever the operator is killed",
-  { timeout: 900_000 },
-  async (name) => {
-    const run = async () => {
-      await hold();
-      await SITUATIONS[name]();
-    };
-    const situation = { name, prepare: async (started) => void (simulation = started), run };
+for (const [name, end] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(SITUATIONS) : []) {
+  test(`${name} ends the same wherever the operator is killed`, { timeout: 900_000 }, async () => {
+    const situation = { name, prepare, run: () => hold().then(end) };
     const whole = await course(situation);
     expect(await killedAtEach(situation, whole)).toEqual([]);
     process.stdout.write(`${name}: killed at ${whole.moments.length} moments\n`);
-  },
-);
+  });
+}

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { expiredSegments, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
 import { OpenSegment } from "../../../../operator/backup/archive/open-segment.ts";
-import { pointAt } from "../../../../operator/backup/archive/resolve-target.ts";
+import { pointAt, resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
 import { decodeSegment, encodeRows, encodeSegment } from "../../../../operator/backup/archive/segment-format.ts";
 
 const HEADER = { clusterID: "c1", first: 5, last: 6, marks: [[1000, 6]], leases: { 7: 30 }, authRevision: 1 };
@@ -11,7 +11,8 @@ const ROWS = [
   { main: 6, sub: 0, isTombstone: false, record: Buffer.from("c") },
 ];
 /** Written by the first release that had format 1. */
-const FORMAT_1 = "FORMAT_1_BYTES";
+const FORMAT_1 =
+  "S1ZPUlVNU0cBQym1kZz14dlvYy8Q0CWsMM94Wfs8lt+moKhfu/0ug1sotS/9AFgVAwDihhcbcGtzxbGREZqqUSTS6NC9iwOjf0/TpPoc35IU6thGDsf20WMbATxSntFgyxzLkHiMHh8okB+8ye9aXe24LAkihJKi5FfhdHFM8m+1HQX5t44hjk/qeULBrbdMU28CAA==";
 
 test("format 1 still opens, and so does what this release writes", async () => {
   for (const bytes of [Buffer.from(FORMAT_1, "base64"), await encodeSegment(HEADER, [encodeRows(ROWS)])]) {
@@ -100,9 +101,26 @@ test("a time between distant marks is restored only if nothing was written betwe
   ];
   const bytes = await encodeSegment({ ...HEADER, marks }, [encodeRows(ROWS)]);
   const from = { store: { read: async () => bytes } };
-  const catalogs = [{ segments: [{ ...segment(5, 6, 3), size: bytes.length }], bases: [base(4, 0)] }];
+  const catalogs = [{ timeline: {}, segments: [{ ...segment(5, 6, 3), size: bytes.length }], bases: [base(4, 0)] }];
   expect((await pointAt(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
   await expect(pointAt(from, catalogs, 2.5 * HOUR)).rejects.toThrow(
     "are revision 5 at 1970-01-01T02:00:00.000Z and revision 6 at 1970-01-01T03:00:00.000Z",
   );
+});
+
+test("a target that fits several EtcdClusters of one name is refused", async () => {
+  const catalogs = ["a", "b"].map((clusterUid) => ({
+    timeline: { clusterUid },
+    segments: SEGMENTS,
+    bases: [base(5, 0)],
+  }));
+  for (const target of [{}, { time: new Date(2 * HOUR).toISOString() }])
+    await expect(resolveTarget({}, catalogs, target)).rejects.toThrow(
+      /several EtcdClusters .* \(UID a until .*, UID b until /,
+    );
+});
+
+test("a window has only times at which the archiver ran", () => {
+  const [{ from, to }] = windowsOf({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, 1)] });
+  expect([from[0], to[0]]).toEqual([3 * HOUR, 3 * HOUR]);
 });

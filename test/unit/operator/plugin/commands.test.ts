@@ -112,6 +112,8 @@ describe("kubectl's conventions", () => {
   });
 });
 
+const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
+
 describe("status", () => {
   test("it shows the lag, has no colour in a pipe, and reads no Secret", async () => {
     const { stdout } = await run("status x");
@@ -120,7 +122,6 @@ describe("status", () => {
     expect(kube.calls.map(({ resource }) => resource)).not.toContain("v1/secrets");
   });
 
-  const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
   const sick = { reason: "MemberUnhealthy", message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md" };
   test.each([
     [{}, []],
@@ -179,9 +180,9 @@ describe("backup", () => {
   });
 });
 
-describe("restore", () => {
-  const specOf = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
+const specOf = async (flags) => parse((await run(`restore ${flags} --dry-run`)).stdout).spec;
 
+describe("restore", () => {
   test("it takes the newest backup that had a quorum, and the original's settings without its Service type", async () => {
     backedUp("newer", "2026-02-01T00:00:00Z");
     backedUp("older", "2026-01-01T00:00:00Z");
