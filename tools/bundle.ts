@@ -31,6 +31,17 @@ const NATIVE_LEVELDOWN: Plugin = {
   },
 };
 
+/** TypeScript does not rewrite the extension of a dynamic import in a function with `using`, which would fail only when it runs. */
+const NO_SOURCE_IMPORTS: Plugin = {
+  name: "no-source-imports",
+  resolveId: {
+    filter: { id: /^\..*\.ts$/ },
+    handler: (id, importer = "") => {
+      throw new Error(`${importer} still imports ${id}: move the import out of the function with "using"`);
+    },
+  },
+};
+
 /** V8 keeps the text of each file, at two bytes a character if one of them needs that. Names and lines stay, for stack traces. */
 const SMALL_TEXT: OutputOptions = {
   comments: { legal: true, annotation: false, jsdoc: false },
@@ -83,7 +94,7 @@ export async function bundle(folder: string): Promise<void> {
       input,
       platform: "node",
       external,
-      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, DECODED_DESCRIPTORS],
+      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, DECODED_DESCRIPTORS, NO_SOURCE_IMPORTS],
       logLevel: "warn",
     });
     await built.write({

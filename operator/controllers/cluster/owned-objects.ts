@@ -66,7 +66,8 @@ function stateOf(world: ControllerWorld, cluster: EtcdCluster, part: WantedPart)
   const { kind, informer } = storeOf(world, part);
   const live = ownObject(cluster, informer.get(keyText(placeOf(cluster, part))));
   if (!part.object) return unwantedState(live);
-  if (!live) return "Missing";
+  // A StatefulSet that has vanished during the observation would come back with its old claim template.
+  if (!live) return part.kind === "StatefulSet" ? "AsWanted" : "Missing";
   // A terminating object needs no step: it must disappear before it can be re-created.
   if (live.metadata.deletionTimestamp !== undefined || world.applier.isApplied(kind, part.object, live))
     return "AsWanted";

@@ -6,6 +6,7 @@ import { etcdClient } from "../members/etcd-client.ts";
 import { bytesText, outputOption, serialized, table, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { measureUsage } from "../top/measure-usage.ts";
 import type { PrefixUsage } from "../top/prefix-tally.ts";
 
 const PROGRESS_EVERY_MS = 2000;
@@ -53,7 +54,6 @@ export function addTop(program: Command, open: OpenSession): void {
 }
 
 async function measure(session: Session, cluster: EtcdCluster, flags: Flags): Promise<readonly PrefixUsage[]> {
-  const { measureUsage } = await import("../top/measure-usage.ts");
   using cleanUp = new DisposableStack();
   const client = await etcdClient(session, cluster, flags, cleanUp);
   let shownMs = performance.now();

@@ -104,9 +104,11 @@ function memberSummary(facts: StatusFacts, member: MemberStatus): MemberSummary 
 }
 
 /** Only figures of the same moment can be compared, so the status is used only if no member's metrics were read. */
-function lagOf({ scrapes, cluster }: StatusFacts, { name, raftIndex }: MemberStatus): number | undefined {
+function lagOf({ scrapes, cluster }: StatusFacts, { name, raftIndex, role }: MemberStatus): number | undefined {
   const isLive = scrapes.texts.size > 0;
   const own = isLive ? gauge(scrapes.texts.get(name), "etcd_server_proposals_applied_total") : raftIndex;
+  // The members are read at slightly different times, and none is ahead of the leader.
+  if (role === "Leader") return own === undefined ? undefined : 0;
   const committed = isLive
     ? [...scrapes.texts.values()].map((metrics) => gauge(metrics, "etcd_server_proposals_committed_total") ?? 0)
     : (cluster.status?.members ?? []).map((member) => member.raftIndex ?? 0);

@@ -1,8 +1,9 @@
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { hashKvOfFile } from "../../../server/cli/hash-kv-of-file.ts";
 import { ArchivedCluster, keyLines } from "../../support/archived-cluster.ts";
-import { run } from "../../support/etcd-binaries.ts";
+import { run, startEtcd } from "../../support/etcd-binaries.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 
@@ -60,7 +61,10 @@ class History {
     const revision = BigInt((this.compacted += 1 + Math.floor(((newest - this.compacted - 1) * share) / 100)));
     const { kvs } = await this.client.kv.range({ ...ALL, revision });
     await this.client.kv.compact({ revision, physical: true });
-    const { hash } = await this.client.maintenance.hashKV({ revision });
+    // For the revision of a compaction, the HashKV call returns a hash of the history that was removed.
+    const path = join(this.own.folder, "original.db");
+    run(join(etcdBinaries(), "etcdctl"), [`--endpoints=${this.own.cluster.endpoints[0]}`, "snapshot", "save", path]);
+    const { hash } = await hashKvOfFile(path, this.compacted, 0);
     const ids = [...new Set(kvs.map(({ lease }) => lease).filter((id) => id !== 0n))].toSorted((a, b) =>
       a < b ? -1 : 1,
     );
@@ -93,7 +97,7 @@ class History {
   }
 }
 
-describe.each(["source-3.7", "etcd"])("an archive of %s", (server) => {
+describe.each(["source", "etcd"])("an archive of %s", (server) => {
   test.each(SEEDS)("rebuilds what the cluster had when it was compacted at that revision (seed %i)", async (seed) => {
     const own = await ArchivedCluster.start(serverBinary(server));
     const archiver = await own.startArchiver();
@@ -109,7 +113,12 @@ describe.each(["source-3.7", "etcd"])("an archive of %s", (server) => {
       const { revision, hashKV } = manifest;
       expect({ revision, hashKV, ...(await own.contentOf(manifest, path)) }).toEqual(expected);
     }
-    const { hash } = JSON.parse(run(join(etcdBinaries(), "etcdutl"), ["hashkv", path, "-w", "json"]));
-    expect(hash).toBe(history.expected.at(-1).hashKV);
+    // Real etcd opens the last one, and hashes it itself.
+    const { hashKV, revision } = history.expected.at(-1);
+    const dataDir = join(own.folder, "restored");
+    run(join(etcdBinaries(), "etcdutl"), ["snapshot", "restore", path, `--data-dir=${dataDir}`]);
+    const restored = await startEtcd(dataDir);
+    const [{ HashKV }] = JSON.parse(restored.etcdctl("endpoint", "hashkv", "-w", "json"));
+    expect([HashKV.hash, HashKV.header.revision]).toEqual([hashKV, revision]);
   });
 });

@@ -1698,7 +1698,7 @@ spec:
                         description: A human-readable explanation of the status.
                         maxLength: 4096
               x-kubernetes-validations:
-                - rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID))"
+                - rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))"
                   message: clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data
                   fieldPath: .clusterID
           x-kubernetes-validations:

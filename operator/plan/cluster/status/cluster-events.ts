@@ -39,9 +39,9 @@ export function clusterEvents(
 
 type Told = readonly [reason: EventReason, note: string];
 
-function sizeEvents({ cluster }: Observation, before: EtcdClusterStatus): readonly Told[] {
+function sizeEvents({ cluster, takeOver }: Observation, before: EtcdClusterStatus): readonly Told[] {
   const { wanted, generation } = cluster;
-  if (wanted === 0 || wanted % 2 === 1 || before.observedGeneration === generation) return [];
+  if (takeOver || wanted === 0 || wanted % 2 === 1 || before.observedGeneration === generation) return [];
   const note = `${String(wanted)} members tolerate no more failures than ${String(wanted - 1)}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
 }

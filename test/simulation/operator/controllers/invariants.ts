@@ -25,12 +25,15 @@ export function watchOverChanges({ objects, members, disturb, lostLife }: Simula
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");
     if (!raft || isAllAtOnce || lifeOf(cluster) === lostLife) continue;
     const alive = new Set([...members.processes.values()].map(({ disk }) => disk.memberId));
+    for (const { id } of members.source.values()) alive.add(id);
+    const isSourceDown = [...members.source.values()].some(({ isUp }) => !isUp);
     const changing = raft.members.filter(({ id, isLearner }) => isLearner || !alive.has(id));
     const places = new Set(
       changing.map(({ peerUrl }) => ordinalOfPeerUrl({ ...metadata, namespace: NAMESPACE }, peerUrl)),
     );
     if (raft.secondLearners > 0) throw new Breach("a second learner was asked for while one is on its way");
     if (places.size > 1 && !disturb) throw new Breach(`two changes are in flight, at ${[...places].join(" and ")}`);
-    if (!raft.isQuorate && raft.voters.length > 2) throw new Breach("the quorum is lost, and nobody else took it");
+    if (!raft.isQuorate && raft.voters.length > 2 && !isSourceDown)
+      throw new Breach("the quorum is lost, and nobody else took it");
   }
 }

@@ -51,24 +51,24 @@ test("a backup that fails is tried again until it passes, and the retention keep
   const [first] = backups();
   await passes(HOUR);
   const passed = schedule().status.lastRehearsal.backup;
-  simulation.jobs.rehearsalFailure = "KeyNotFound";
+  simulation.nature.jobs.rehearsalFailure = "KeyNotFound";
   for (let hours = 0; hours < 3; hours++) await passes(HOUR);
   expect([restorable().status, restorable().reason, metric()]).toEqual(["False", "KeyNotFound", 0]);
   expect(restorable().message).toMatch(/^h-\d+ cannot be restored: the cause/);
   expect(schedule().status.retained).toEqual([{ name: passed, reason: "Rehearsed" }]);
   expect(backups().includes(first)).toBe(first === passed);
-  simulation.jobs.rehearsalFailure = undefined;
+  simulation.nature.jobs.rehearsalFailure = undefined;
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@daily" } } });
   await passes(0);
   expect([restorable().status, backups().length]).toEqual(["True", 2]);
 });
 
 test("a Job that cannot be created or run gives Unknown, which does not replace False", async () => {
-  simulation.jobs.rehearsalFailure = "NoSpace";
+  simulation.nature.jobs.rehearsalFailure = "NoSpace";
   await rehearses();
   expect([restorable().status, restorable().reason, metric()]).toEqual(["Unknown", "NoSpace", -1]);
   for (const failure of ["Damaged", "NoSpace"]) {
-    simulation.jobs.rehearsalFailure = failure;
+    simulation.nature.jobs.rehearsalFailure = failure;
     await passes(HOUR);
     expect([restorable().status, restorable().reason]).toEqual(["False", "Damaged"]);
   }

@@ -133,10 +133,13 @@ describe("renewal", () => {
       simulation.objects.setStatus("claims", metadata.name, { capacity: { storage: "10Gi" } });
     await simulation.lives({ server: { snapshotCount: 500 } });
     simulation.members.space.store(3000 * MEBIBYTE);
-    simulation.kube.store.onChange(({ type, object: { kind, metadata } }) => {
-      if (type === "ADDED" && kind === "PersistentVolumeClaim")
-        simulation.objects.setStatus("claims", metadata.name, { phase: "Pending" });
-    });
+    // The API server gives a new claim this phase.
+    const create = simulation.objects.create.bind(simulation.objects);
+    simulation.objects.create = (kind, object) => {
+      const created = create(kind, object);
+      if (kind === "claims") simulation.objects.setStatus(kind, created.metadata.name, { phase: "Pending" });
+      return created;
+    };
     await simulation.lives({ replicas: 4 });
     requestRenewal(1);
     await simulation.lives();
@@ -175,10 +178,10 @@ describe("renewal", () => {
   test("a size that the data does not fit into changes nothing", async () => {
     await start(simulation);
     simulation.members.space.store(410 * MEBIBYTE);
-    const before = structuredClone(simulation.objects.get("statefulSets", "x"));
+    const before = structuredClone(simulation.objects.get("statefulSets", "x").spec);
     await simulation.lives({ storage: SMALLER });
     expect(ready()).toMatchObject({ reason: "RenewalBlocked", message: expect.stringContaining("new quota of 512Mi") });
-    expect([simulation.objects.get("statefulSets", "x"), renewed()]).toEqual([before, 0]);
+    expect([simulation.objects.get("statefulSets", "x").spec, renewed()]).toEqual([before, 0]);
   });
 
   test("a volume within the limit of autoGrow is not too large, and one beyond it is", async () => {

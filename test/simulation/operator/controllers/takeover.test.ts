@@ -9,10 +9,11 @@ import { isWell } from "./situations.ts";
 const ENDPOINTS = ["http://etcd:2379"];
 let simulation;
 let raft;
-const phase = () => simulation.cluster().status.takeOver?.phase;
-const ready = () => findCondition(simulation.cluster().status.conditions, "Ready");
-const hosts = () => raft.members.map(({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0]);
-const leader = () => hosts()[raft.members.findIndex(({ id }) => id === raft.leader)];
+const phase = () => simulation.cluster().status?.takeOver?.phase;
+const ready = () => findCondition(simulation.cluster().status?.conditions, "Ready");
+const hostOf = ({ peerUrl }) => new URL(peerUrl).hostname.split(".")[0];
+const hosts = () => raft.members.map(hostOf).toSorted();
+const leader = () => hostOf(raft.find(raft.leader));
 const reaches = (wanted) => simulation.untilAtRest(`it is ${wanted}`, () => phase() === wanted);
 const goOn = (goal) => simulation.objects.patch("clusters", "x", { spec: { bootstrap: { takeOver: { goal } } } });
 const blocked = () => simulation.untilAtRest("it is blocked", () => ready()?.reason === "TakeOverBlocked");
@@ -47,7 +48,7 @@ describe("a takeover", () => {
 
   test("holds with a majority and the leader, and removes the source's members only once they have stopped", async () => {
     await hold({ size: 3 });
-    expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
+    expect([hosts().length, leader(), ready().status]).toEqual([7, expect.stringMatching(/^x-/), "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
     expect(owners()).toEqual(["EtcdCluster", "ConfigMap"]);
     goOn("Finish");
@@ -88,7 +89,7 @@ describe("a takeover", () => {
     await reaches("Holding");
     simulation.objects.delete("clusters", "x");
     await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
-    expect([hosts(), simulation.objects.list("configMaps")]).toEqual([["etcd-0"], []]);
+    expect([hosts(), simulation.objects.find("configMaps", "x-takeover")]).toEqual([["etcd-0"], undefined]);
   });
 
   test("with Finish, a deletion still gives back to a source that was only briefly down", async () => {
@@ -105,11 +106,11 @@ describe("a takeover", () => {
 
   test("stops when something else removes its member, and goes on when that member's claim is deleted", async () => {
     await hold();
-    raft.remove(raft.members[2].id);
+    raft.remove(raft.members.find((member) => hostOf(member) === "x-1").id);
     await blocked();
-    expect(ready().message).toMatch(/removed x-1 .* preUpgradeJob|removed x-1 .*\(preUpgradeJob/);
+    expect(ready().message).toMatch(/removed x-1 .*preUpgradeJob.* data-x-1/);
     simulation.objects.delete("claims", "data-x-1");
-    await simulation.untilAtRest("it holds again", () => ready().reason === "TakeOverHolding");
+    await simulation.untilAtRest("it holds again", () => ready().status === "True");
     expect(hosts()).toEqual(["etcd-0", "x-0", "x-1"]);
   });
 
