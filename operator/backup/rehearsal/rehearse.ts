@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { peerRequest } from "../../etcd/peer-request.ts";
 import { parseJobResult, type RehearsalPassed } from "../../types/job-result.ts";
 import { JobError } from "../job-error.ts";
 import { failureOf, lastLine, MORE_MEMORY, startChild, type Child } from "./child.ts";
@@ -76,29 +75,34 @@ async function tryMember(
     `--listen-peer-urls=http://127.0.0.1:${String(peerPort)}`,
   ];
   const member = start("etcd", [`--name=${MEMBER}`, `--data-dir=${dataDir}`, ...urls, ...serverFlags]);
-  const get = (path: string): Promise<{ readonly status: number; readonly text: string }> =>
-    peerRequest(url + path, { timeoutMs: REQUEST_TIMEOUT_MS }).catch((error: unknown) => ({
-      status: 0,
-      text: (error as Error).message,
-    }));
   try {
     for (const limit = performance.now() + START_LIMIT_MS; ;) {
       const ending = await Promise.race([member.ended, sleep(POLL_MS)]);
       if (ending) throw failureOf("the member", ending);
-      const [ready, health] = [await get("/readyz"), await get("/health")];
+      const [ready, health] = [await get(`${url}/readyz`), await get(`${url}/health`)];
       if (health.text.includes("ALARM CORRUPT"))
         throw new JobError(
           "Damaged",
           "the snapshot has the alarm CORRUPT, so a restored cluster would refuse all requests",
         );
-      const metrics = ready.status === 200 ? await get("/metrics") : ready;
+      const metrics = ready.status === 200 ? await get(`${url}/metrics`) : ready;
       if (metrics.status === 200) return writeRefusal(metrics.text, health.text);
       if (performance.now() > limit)
-        throw new JobError("MemberFailed", `the member was not ready after an hour: ${ready.text}`);
+        throw new JobError("MemberFailed", `the member was not ready after an hour: ${metrics.text}`);
     }
   } finally {
     member.kill();
     await member.ended;
+  }
+}
+
+/** The status is 0 if there is no response. */
+async function get(url: string): Promise<{ readonly status: number; readonly text: string }> {
+  try {
+    const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    return { status: response.status, text: await response.text() };
+  } catch (error) {
+    return { status: 0, text: (error as Error).message };
   }
 }
 

@@ -1,0 +1,44 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { verifyBackup } from "../../../operator/backup/verify-backup.ts";
+import { handedOverAs } from "../../../operator/types/backup-layout.ts";
+import { parseJobResult } from "../../../operator/types/job-result.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { ArchivedCluster } from "../../support/archived-cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
+
+test("a rehearsal passes, and names a wrong hash and a member that cannot start", async () => {
+  const own = await ArchivedCluster.start(serverBinary("kvorum"));
+  await own.client.kv.put({ key: Buffer.from("a"), value: Buffer.from("1") });
+  const { key, revision, hashKV } = await own.backUp();
+  const keepFolder = tempFolder();
+  await verifyBackup({ ...own, key, workFolder: own.folder, keepFolder });
+  const rehearse = async (hash, ...serverFlags) => {
+    const [clientPort, peerPort] = await freePorts(2);
+    const source = [
+      `--store=file://${keepFolder}`,
+      `--key=${handedOverAs(key)}`,
+      `--revision=${revision}`,
+      `--hash-kv=${hash}`,
+    ];
+    const place = [`--data-dir=${tempFolder()}`, `--client-port=${clientPort}`, `--peer-port=${peerPort}`];
+    const args = ["rehearse", ...source, ...place, "--", ...serverFlags];
+    const program = join(repositoryRoot, "dist/bin/kvorum-operator");
+    const output = await new Promise((resolve) =>
+      execFile(program, args, { timeout: 20_000 }, (_, stdout) => resolve(stdout)),
+    );
+    return parseJobResult(output) ?? output;
+  };
+  expect(await rehearse(hashKV)).toMatchObject({ ok: true, revision });
+  expect((await rehearse(1)).error).toMatchObject({
+    code: "Damaged",
+    message: expect.stringContaining(`the hash ${hashKV}`),
+  });
+  expect((await rehearse(hashKV, "--election-timeout=1")).error).toMatchObject({
+    code: "MemberFailed",
+    message: expect.stringContaining("election-timeout"),
+  });
+});
