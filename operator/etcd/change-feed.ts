@@ -2,8 +2,9 @@ import { Client, type ClientOptions } from "../../server/client/client.ts";
 import { hexId } from "../types/hex-id.ts";
 
 const CALL_TIMEOUT_MS = 5000;
-const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+/** `mvccpb.Event.EventType.DELETE`. */
 const DELETE = 1;
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** One change of a key. A deletion has only its key and its revision. */
 export interface KeyChange {
@@ -73,7 +74,7 @@ export function changeFeed(options: ClientOptions, clusterId: string): ChangeFee
             const { key, lease } = kv;
             return [
               {
-                isDeletion: type === DELETE,
+                isDeletion: type.valueOf() === DELETE,
                 key,
                 value: kv.value,
                 createRevision,

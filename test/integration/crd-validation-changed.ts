@@ -126,6 +126,19 @@ export const CHANGED: readonly ChangedRow[] = [
     { spec: { fromVolume: true } },
     "fromVolume is immutable",
   ),
+  row(
+    "a backup that turns to another etcd",
+    backup({}, "b4"),
+    { spec: { external: { endpoints: ["http://a:1"] } } },
+    "external is immutable",
+  ),
+  row(
+    "a takeover that is withdrawn halfway",
+    cluster({ tls: { mode: "Optional" }, bootstrap: { takeOver: { endpoints: ["http://a:1"] } } }, "taking"),
+    { spec: { bootstrap: null } },
+    "a takeover is in progress",
+    { takeOver: { phase: "Holding" } },
+  ),
   row("a backup to another store", backup({}, "b2"), { spec: { storeRef: { name: "t" } } }, BACKUP),
   row(
     "another bucket",

@@ -231,11 +231,28 @@ const BACKUPS: readonly InvalidRow[] = [
     "the name of an EtcdBackup must have at most 56 characters",
   ),
   row("a backup of nobody's volume", backup({ fromVolume: true }), "fromVolume requires member"),
+  row("a rebuild from a member", backup({ fromArchive: {}, member: "x-1" }), "remove member"),
+  row(
+    "a member of an external etcd",
+    backup({ external: { endpoints: ["http://a:1"] }, member: "x-1" }),
+    "remove member and fromArchive",
+  ),
+  row(
+    "a certificate for a plain etcd",
+    backup({ external: { endpoints: ["http://a:1"], tlsSecretRef: { name: "t" } } }),
+    "must all begin with https://",
+  ),
   row("a delta backup", backup({ type: "Delta" }), 'unknown field "spec.type"'),
 ];
 
 const SCHEDULES: readonly InvalidRow[] = [
   row("a schedule of four fields", schedule({ schedule: "0 * * *" }), CRON),
+  row(
+    "an archive of an external etcd",
+    schedule({ external: { endpoints: ["http://a:1"] }, archive: {} }),
+    "an archive needs an EtcdCluster",
+  ),
+  row("a rehearsal of four fields", schedule({ rehearsal: { schedule: "0 * * *" } }), CRON),
   row("a schedule with seconds", schedule({ schedule: "0 0 * * * *" }), CRON),
   row("minute 60", schedule({ schedule: "60 * * * *" }), CRON),
   row("hour 24", schedule({ schedule: "0 24 * * *" }), CRON),

@@ -105,7 +105,9 @@ export function observedPod(
     ...(trouble !== undefined && { trouble }),
     ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
     ...(!isOfLife(pod, lifeOf(cluster)) && { isFormer: true }),
-    ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set)) && { isOrphan: true }),
+    ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set) || isOfEarlierSet(pod, set)) && {
+      isOrphan: true,
+    }),
   };
 }
 
@@ -141,4 +143,14 @@ export function grantedBytes(cluster: EtcdCluster, { claims }: Pick<ClusterObjec
     return size === undefined ? [] : (quantityValue(size) ?? []);
   });
   return sizes.length > 0 ? Math.min(...sizes) : (quantityValue(wantedVolumeSize(cluster)) ?? 0);
+}
+
+/** The cache may still show the owner that a pod had before its StatefulSet was replaced. */
+function isOfEarlierSet(
+  { metadata: { ownerReferences = [] } }: StoredPod,
+  set: StoredStatefulSet | undefined,
+): boolean {
+  return (
+    set !== undefined && ownerReferences.some(({ kind, uid }) => kind === "StatefulSet" && uid !== set.metadata.uid)
+  );
 }

@@ -15,7 +15,14 @@ test("a rehearsal passes, and names a wrong hash and a member that cannot start"
   await own.client.kv.put({ key: Buffer.from("a"), value: Buffer.from("1") });
   const { key, revision, hashKV } = await own.backUp();
   const keepFolder = tempFolder();
-  await verifyBackup({ ...own, key, workFolder: own.folder, keepFolder });
+  await verifyBackup({
+    store: own.store,
+    keyFile: own.keyFile,
+    world: own.world,
+    key,
+    workFolder: own.folder,
+    keepFolder,
+  });
   const rehearse = async (hash, ...serverFlags) => {
     const [clientPort, peerPort] = await freePorts(2);
     const source = [

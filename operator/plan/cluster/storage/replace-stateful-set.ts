@@ -14,6 +14,9 @@ export function replaceStatefulSet(observation: Quorate): Decision | undefined {
   // The next StatefulSet would have the pod template of an operator upgrade before this cluster's turn.
   if (statefulSet?.hasOutdatedClaimTemplate !== true || upgradeAfter(observation) !== undefined) return undefined;
   if (dataTooLarge(observation) !== undefined) return undefined;
+  // Kubernetes deletes a pod that a StatefulSet adopts while it is being deleted itself.
+  if (!statefulSet.templateObserved || observation.pods.some(isRunningOrphan))
+    return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));
   return keepingOperation(observation, act({ kind: "DeleteStatefulSet" }, "ApplyingObjects", MESSAGE));
 }
 

@@ -30,7 +30,13 @@ const untilWell = () => simulation.untilAtRest("it is well", () => isWell(simula
 async function start(started, spec = SPEC) {
   simulation = started;
   await healthyCluster(simulation, spec);
+  const replaced = new Set();
   simulation.kube.store.onChange(({ object: { kind, metadata } }) => {
+    if (kind === "StatefulSet" && metadata.finalizers?.includes("orphan") && !replaced.has(metadata.uid)) {
+      replaced.add(metadata.uid);
+      if (simulation.objects.list("pods").some((pod) => !pod.metadata.ownerReferences))
+        throw new Error("the StatefulSet is deleted before it has adopted its pods");
+    }
     if (kind !== "PersistentVolumeClaim" || !metadata.deletionTimestamp) return;
     const isVoters = raft().voters.some(({ peerUrl }) => peerUrl.includes(`//${metadata.name.slice("data-".length)}.`));
     if (isVoters) throw new Error(`${metadata.name} is deleted while its member votes`);
