@@ -41,8 +41,8 @@ export const inspectWithPlugin: Scenario = {
 
     await succeeds(
       test,
-      ["top", "x", "--duration=2s"],
-      /^\/hidden-key\/a\/ +1 +27 B +0\.0$[^]*^Total .* [1-9][\d.]+$/m,
+      ["top", "x", "--duration=2s", "--depth=1"],
+      /^\/hidden-key\/ +1 +27 B +0\.0$[^]*^Total .* [1-9][\d.]+$/m,
     );
     await inspectReport(test, folder.path);
     await cluster.without(2, async () => {

@@ -116,7 +116,8 @@ function removeLostVoter(observation: Quorate): Decision | undefined {
 
 function takeLeadership(observation: Quorate): Decision | undefined {
   const leader = leaderOf(observation);
-  const [heir] = ours(observation);
+  // The lowest ordinal leaves last when the cluster is scaled down afterwards.
+  const [heir] = ours(observation).toSorted((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
   if (!leader) return wait("TakingOver", "waiting for a leader to be elected", RETRY_MS.process);
   if (leader.ordinal !== undefined || heir?.ordinal === undefined) return undefined;
   const step = {

@@ -312,7 +312,8 @@ const KILLED = [
   {
     name: "a class that never binds, and its revert",
     run: async () => {
-      await simulation.lives({ storage: { ...FAST, storageClassName: BAD_CLASS } });
+      setStorage({ ...FAST, storageClassName: BAD_CLASS });
+      await simulation.untilAtRest("a claim is pending", () => classes().includes(BAD_CLASS));
       await changed(REVERTED)();
     },
   },

@@ -48,7 +48,7 @@ describe("a takeover", () => {
 
   test("holds with a majority and the leader, and removes the source's members only once they have stopped", async () => {
     await hold({ size: 3 });
-    expect([hosts().length, leader(), ready().status]).toEqual([7, expect.stringMatching(/^x-/), "True"]);
+    expect([hosts().length, leader(), ready().status]).toEqual([7, "x-0", "True"]);
     const owners = () => simulation.objects.get("statefulSets", "x").metadata.ownerReferences.map(({ kind }) => kind);
     expect(owners()).toEqual(["EtcdCluster", "ConfigMap"]);
     goOn("Finish");
