@@ -19,7 +19,7 @@ import { processCpuSeconds, processMemory } from "../support/process-stats.ts";
 import { serverBinary } from "../support/server-binary.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N]
+const HELP = `npm run suite -- archive [--keys N] [--events N] [--rate N] [--seconds N] [--members N] [--only load|rebuild]
 
 Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
 1. The members' CPU time under a fixed rate of puts, in turns without and with the archiver, and the archiver's memory.
@@ -34,6 +34,7 @@ const { values } = parseArgs({
     rate: number(5000),
     seconds: number(20),
     members: number(1),
+    only: { type: "string" },
     help: { type: "boolean" },
   },
 });
@@ -44,6 +45,7 @@ if (values.help) {
 const [keys, events, rate, seconds, size] = ["keys", "events", "rate", "seconds", "members"].map((name) =>
   Number(values[name]),
 );
+const PATIENT = { timeoutMs: 300_000 };
 const OPERATOR = "dist/bin/kvorum-operator";
 
 using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-archive-"));
@@ -52,8 +54,8 @@ mkdirSync(root);
 writeFileSync(keyFile, await generateIdentity());
 const STORE = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
 
-await withCluster("load", size, underLoad);
-await withCluster("rebuild", 1, rebuild);
+if (values.only !== "rebuild") await withCluster("load", size, underLoad);
+if (values.only !== "load") await withCluster("rebuild", 1, rebuild);
 
 async function withCluster(name, members, use) {
   const cluster = await Cluster.create({
@@ -167,7 +169,7 @@ async function write({ client }, count, keyOf) {
         noise.copy(value, 0, at * 512, (at + 1) * 512);
         return { request: { case: "requestPut", value: { key: Buffer.from(`/key/${keyOf(from + at)}`), value } } };
       });
-      await client.kv.txn({ success });
+      await client.kv.txn({ success }, PATIENT);
       if (from % 200_000 === 0) console.log(`  wrote ${from} of ${count}`);
     }
   };
@@ -184,7 +186,7 @@ async function backUp({ name }, backup, uid, source) {
 
 async function rebuild(bench) {
   await write(bench, keys, (n) => n);
-  await bench.client.kv.compact({ revision: BigInt(await revisionOf(bench.client)), physical: true });
+  await bench.client.kv.compact({ revision: BigInt(await revisionOf(bench.client)), physical: true }, PATIENT);
   const archiver = await startArchiver(bench, "uid");
   console.log(
     `an ordinary backup of ${keys} keys: ${await backUp(bench, "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`)}`,

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { isAuthEnabled } from "../../../etcd/authentication.ts";
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import { resultOf } from "../../../etcd/etcd-failure.ts";
@@ -15,8 +14,6 @@ import type { ControllerWorld } from "../../controller-world.ts";
 import { externalSecret } from "../../external-secret.ts";
 import { observedMembers } from "./probe-members.ts";
 
-/** A login has no deadline of its own. */
-const CALL_LIMIT_MS = 8000;
 const LOGIN_REMEDY = "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root";
 
 /** A takeover, the member list with the state of the source's members, and the clients that reach them. */
@@ -98,9 +95,9 @@ async function listSource(
     return `${outside} is not a plain URL of a Service in this namespace: use "kubectl kvorum import" instead`;
   const recorded = isTakingOver(status) ? (status?.takeOver?.members ?? []).map(({ clientURL }) => clientURL) : [];
   const urls = [...recorded, ...endpoints].flatMap((url) => namespaceUrl(url, metadata.namespace) ?? []);
-  const listed = await inTime(listMembers(clients.of(...urls)));
-  if (listed?.ok) return observedMembers(metadata, listed.value);
-  const message = listed?.failure.message ?? "no response";
+  const listed = await listMembers(clients.of(...urls));
+  if (listed.ok) return observedMembers(metadata, listed.value);
+  const { message } = listed.failure;
   return `cannot query ${urls.at(-1) ?? ""} (${message})${isLoginRefusal(message) ? `: ${LOGIN_REMEDY}` : ""}`;
 }
 
@@ -122,15 +119,15 @@ async function probe(
       : { kind: "Silent", message: "does not respond" };
   // A member may also advertise a Service, through which another member answers.
   for (const [at, clientUrl] of urls.entries()) {
-    const health = await inTime(memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" }));
+    const health = await memberHealth({ client: clients.of(clientUrl), peerUrl: "", version: "" });
     if (
-      health?.kind === "Running" &&
+      health.kind === "Running" &&
       health.memberId === id &&
       health.clusterId === (status?.clusterID ?? health.clusterId)
     )
       return { ...member, isNeighbor, source: { ...health, clientUrl } };
     const isRefused =
-      health?.kind === "LoginRequired" || (health?.kind === "Unreachable" && isLoginRefusal(health.message));
+      health.kind === "LoginRequired" || (health.kind === "Unreachable" && isLoginRefusal(health.message));
     if (isRefused && at === 0) source = { kind: "Unusable", message: `refuses the login: ${LOGIN_REMEDY}` };
   }
   return { ...member, isNeighbor, source };
@@ -144,13 +141,9 @@ async function askAuth(
   const urls = members.flatMap(({ source }) => (source?.kind === "Running" ? [source.clientUrl] : []));
   if (urls.length === 0) return {};
   const client = clients.of(...urls);
-  const asRoot = await resultOf("listing the users", client.auth.userList({}, { timeoutMs: CALL_LIMIT_MS }));
+  const asRoot = await resultOf("listing the users", client.auth.userList({}));
   const enabled = asRoot.ok ? await isAuthEnabled(client) : asRoot;
   if (enabled.ok) return { hasAuth: enabled.value };
   const { message } = enabled.failure;
   return { trouble: isLoginRefusal(message) ? `the etcd refuses the login (${message}): ${LOGIN_REMEDY}` : message };
-}
-
-function inTime<T>(call: Promise<T>): Promise<T | undefined> {
-  return Promise.race([call, sleep(CALL_LIMIT_MS, undefined, { ref: false })]);
 }
