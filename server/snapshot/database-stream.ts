@@ -14,12 +14,16 @@ export type RowSlices = AsyncIterable<readonly SnapshotRow[]>;
  * The first pass over the rows: it finds out how large the database is and what it begins with. All the buckets named
  * are in it, also those without rows. Memory is bounded by one slice and a few pages, here and in `databasePieces`.
  */
-export async function layOutDatabase(buckets: readonly string[], slices: RowSlices): Promise<DatabaseLayout> {
+export async function layOutDatabase(
+  buckets: readonly string[],
+  slices: RowSlices,
+  minRecordLeafBytes = 0,
+): Promise<DatabaseLayout> {
   const writer = new BboltWriter();
-  const rows = new RowSequence(buckets, writer);
+  const rows = new RowSequence(buckets, writer, minRecordLeafBytes);
   for await (const slice of slices) rows.add(slice);
   rows.finish();
-  return writer.finish();
+  return { ...writer.finish(), ...(minRecordLeafBytes > 0 && { minRecordLeafBytes }) };
 }
 
 /** Bytes of a whole database. */

@@ -2,7 +2,7 @@ import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEADER_BYTES } from "./bbolt-format.ts"
 import type { DatabaseLayout } from "./bbolt-writer.ts";
 
 /** Each leaf wastes less than one page, so leaves of this size make the database at most 3.2% larger than its rows. */
-const MIN_LEAF_BYTES = 128 * 1024;
+export const MIN_LEAF_BYTES = 128 * 1024;
 /** A branch holds 120 revisions. Counting half as many also covers the levels above it. */
 const LEAVES_PER_BRANCH = 60;
 /** For the last branch of each level, and for the tree of buckets, which a bucket with rows may reshape. */

@@ -7,6 +7,7 @@ import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { BboltReader, BboltRow } from "../../../server/snapshot/bbolt-reader.ts";
 import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import { databasePieces, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
+import { MIN_LEAF_BYTES } from "../../../server/snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
 import type { NewerRows } from "./newer-rows.ts";
 
@@ -26,7 +27,7 @@ export interface MergeParts {
 export async function* mergedDatabase(parts: MergeParts): AsyncGenerator<Uint8Array> {
   await noteBaseHistory(parts);
   const buckets = await parts.base.buckets();
-  const layout = await layOutDatabase(buckets, slices(parts, buckets));
+  const layout = await layOutDatabase(buckets, slices(parts, buckets), MIN_LEAF_BYTES);
   yield* databasePieces(layout, buckets, slices(parts, buckets));
 }
 
