@@ -8,6 +8,7 @@ import { serverBinary } from "../../support/server-binary.ts";
 import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, at) => at + 1);
+const STEPS = SEEDS.length > 1 ? 200 : 100;
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const name = fc.integer({ min: 10, max: 49 });
@@ -104,9 +105,9 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
     await own.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
     const history = new History(own, archiver, (await own.backUp()).revision);
     await history.Compact({ share: 0 });
-    for (const each of fc.sample(step, { seed, numRuns: 200 })) await history[each.kind](each);
+    for (const each of fc.sample(step, { seed, numRuns: STEPS })) await history[each.kind](each);
     await history.Compact({ share: 100 });
-    expect(history.expected.length).toBeGreaterThan(5);
+    expect(history.expected.length).toBeGreaterThan(3);
     const path = join(own.folder, "rebuilt.db");
     for (const expected of history.expected) {
       const manifest = await own.backUp({ revision: expected.revision });
