@@ -126,9 +126,10 @@ class Demo {
   async undo(): Promise<void> {
     say("Delete the keys by mistake, and bring them back");
     await this.#withClient("example", async (kvorum) => {
-      const deleted = await kvorum(["del", "--prefix", "demo/", "--write-out=json"]);
-      const { header } = JSON.parse(deleted) as { readonly header: { readonly revision: number } };
-      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${String(header.revision - 1)}`, "--apply"]);
+      const [headings = "", row = ""] = (await kvorum(["status"])).split("\n");
+      const revision = Number.parseInt(row.slice(headings.indexOf("REVISION")), 10);
+      await kvorum(["del", "--prefix", "demo/"]);
+      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${String(revision)}`, "--apply"]);
       await kvorum(["get", "--prefix", "demo/"]);
     });
   }
