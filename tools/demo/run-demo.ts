@@ -27,7 +27,6 @@ export async function runDemo(options: DemoOptions): Promise<void> {
   await demo.cluster();
   await demo.write();
   await demo.undo();
-  await demo.undo();
   await demo.scale();
   await demo.deletePod();
   await demo.backUp();
