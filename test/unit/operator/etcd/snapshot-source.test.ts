@@ -56,8 +56,8 @@ test("one that is alone is taken without a quorum behind it, also as a learner",
 });
 
 test("when nobody can give a snapshot, it is said of each why", async () => {
-  const gone = await fakeEtcd({});
-  gone.stop();
+  // The port of a stopped server could be given to another.
+  const gone = { endpoint: NO_PEER };
   const sick = await member({ id: 2n, isSick: true });
   const learner = await member({ id: 3n, isLearner: true });
   const endpoints = [gone, sick, learner].map(({ endpoint }) => ({ endpoint, peerUrl: NO_PEER }));
