@@ -1,7 +1,7 @@
 import { Decrypter, Encrypter } from "age-encryption";
 import type { Disk, DiskFile } from "../../server/ports/disk.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
-import { spool, type SpooledFile } from "./spool.ts";
+import { spool, writePieces, type SpooledFile } from "./spool.ts";
 
 /** Bytes in memory on each side of the cipher, which goes in pieces of 64 KiB. */
 const PIECE_BYTES = 256 * 1024;
@@ -14,7 +14,8 @@ export async function encryptInPlace(
 ): Promise<SpooledFile> {
   const encrypter = new Encrypter();
   encrypter.addRecipient(recipient);
-  return replace(disk, file, await encrypter.encrypt(ReadableStream.from(piecesOf(file))));
+  const sealed = await encrypter.encrypt(ReadableStream.from(piecesOf(file)));
+  return replace(disk, file, (fresh) => spool(disk, fresh, sealed));
 }
 
 /** Puts what is in an encrypted file in its place. Undefined if no key fits; rejects if the file is damaged. */
@@ -22,14 +23,14 @@ export async function decryptInPlace(
   disk: Disk,
   file: DiskFile,
   { identities }: Pick<EncryptionKeys, "identities">,
-): Promise<SpooledFile | undefined> {
+): Promise<DiskFile | undefined> {
   const decrypter = new Decrypter();
   for (const identity of identities) decrypter.addIdentity(identity);
   const opened = await decrypter.decrypt(ReadableStream.from(piecesOf(file))).catch((error: unknown) => {
     if (error instanceof Error && error.message.startsWith("no identity matched")) return undefined;
     throw error;
   });
-  return opened && replace(disk, file, opened);
+  return opened && (await replace(disk, file, (fresh) => writePieces(disk, fresh, opened))).file;
 }
 
 async function* piecesOf(file: DiskFile): AsyncGenerator<Uint8Array> {
@@ -38,12 +39,12 @@ async function* piecesOf(file: DiskFile): AsyncGenerator<Uint8Array> {
 }
 
 /** The other file lies beside it until it is whole. */
-async function replace(disk: Disk, { path }: DiskFile, pieces: AsyncIterable<Uint8Array>): Promise<SpooledFile> {
+async function replace<T>(disk: Disk, { path }: DiskFile, write: (path: string) => Promise<T>): Promise<T> {
   const fresh = `${path}.new`;
   try {
-    const spooled = await spool(disk, fresh, pieces);
+    const written = await write(fresh);
     await disk.rename(fresh, path);
-    return spooled;
+    return written;
   } catch (error) {
     await disk.remove(fresh);
     throw error;

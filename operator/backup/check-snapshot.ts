@@ -15,6 +15,8 @@ export interface ExpectedSnapshot {
   readonly encryptedFor?: string | undefined;
   /** Those that are given must be found. */
   readonly facts?: Partial<SnapshotFacts> | undefined;
+  /** An unencrypted copy whose content has been checked. A snapshot with the same SHA-256 need not be checked again. */
+  readonly checked?: Pick<CheckedSnapshot, "sha256" | "facts">;
 }
 
 /** What was found. */
@@ -25,14 +27,6 @@ export interface CheckedSnapshot {
   readonly facts: SnapshotFacts;
 }
 
-/**
- * Reads a whole file and makes sure that it is a snapshot that a member can start from, and the one that was expected:
- * its checksum, the hash at its end, every page and row. Throws a JobError that says what is wrong and what to do.
- */
-export async function checkSnapshot(file: DiskFile, expected: ExpectedSnapshot): Promise<CheckedSnapshot> {
-  return { ...(await checkDigest(file, expected)), facts: await checkContent(file, expected) };
-}
-
 /** Makes sure that a file has the bytes that were expected, whatever they mean. */
 export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): Promise<Omit<CheckedSnapshot, "facts">> {
   const [sizeBytes, sha256] = [await file.size(), await fileDigest(file)];
@@ -40,7 +34,10 @@ export async function checkDigest(file: DiskFile, expected: ExpectedSnapshot): P
   throw damaged(expected.name, `its SHA-256 is ${sha256}, expected ${expected.sha256}`);
 }
 
-/** The second half of `checkSnapshot`: what is in the file. */
+/**
+ * Checks that a file is a snapshot that a member can start from, and the expected one: the hash at its end, and every page and
+ * row. Throws a JobError that says what is wrong and what to do.
+ */
 export async function checkContent(
   file: DiskFile,
   { name, facts: wanted = {} }: ExpectedSnapshot,

@@ -3,6 +3,7 @@ import { DiskError } from "../../server/ports/disk-error.ts";
 import { checkContent, checkDigest, damaged, type CheckedSnapshot, type ExpectedSnapshot } from "./check-snapshot.ts";
 import { download } from "./download.ts";
 import { encryptionOf, shortRecipient } from "./encryption-of.ts";
+import { fileDigest } from "./file-digest.ts";
 import { JobError } from "./job-error.ts";
 import type { JobWorld } from "./job-world.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
@@ -29,20 +30,32 @@ const ADVICE = {
  * needs a key, then what is in them. Whoever calls removes the file, also after a failure.
  */
 export async function fetchStored(options: FetchStoredOptions): Promise<CheckedSnapshot> {
+  const { path, expected, world } = options;
+  const { isEncrypted, ...stored } = await fetchDecrypted(options);
+  const file = await world.disk.open(path, "read");
+  try {
+    const { checked } = expected;
+    const isChecked = checked && checked.sha256 === (isEncrypted ? await fileDigest(file) : stored.sha256);
+    return { ...stored, facts: isChecked ? checked.facts : await checkContent(file, expected) };
+  } finally {
+    await file.close();
+  }
+}
+
+/** The first half of `fetchStored`. It suffices when a manifest gives the checksum, because that content has been checked. */
+export async function fetchDecrypted(
+  options: FetchStoredOptions,
+): Promise<Omit<CheckedSnapshot, "facts"> & { readonly isEncrypted: boolean }> {
   const { store, object, path, expected, world } = options;
-  let file = await download(store, object, world.disk, path);
+  const file = await download(store, object, world.disk, path);
   try {
     const stored = await checkDigest(file, expected);
     const encryption = await encryptionOf(file);
     if (encryption === "Armored" || encryption === "Passphrase") {
       throw new JobError("Foreign", `${expected.name} ${ADVICE[encryption]}`);
     }
-    if (encryption) {
-      const opened = await open(file, options);
-      await file.close();
-      file = opened;
-    }
-    return { ...stored, facts: await checkContent(file, expected) };
+    if (encryption) await (await open(file, options)).close();
+    return { ...stored, isEncrypted: encryption !== undefined };
   } finally {
     await file.close();
   }
@@ -63,7 +76,7 @@ async function open(file: DiskFile, { expected, keyFile, world }: FetchStoredOpt
   const keys = await encryptionKeys(world, keyFile);
   try {
     const opened = await decryptInPlace(world.disk, file, keys);
-    if (opened) return opened.file;
+    if (opened) return opened;
   } catch (error) {
     if (!(error instanceof Error) || error instanceof DiskError) throw error;
     throw damaged(expected.name, `it cannot be decrypted (${error.message})`, error);

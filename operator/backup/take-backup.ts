@@ -12,7 +12,7 @@ import { manifestKey, snapshotKey, type BackupPlace } from "../types/backup-layo
 import type { HexId } from "../types/hex-id.ts";
 import { formatManifest, MANIFEST_FORMAT, type Manifest } from "../types/manifest.ts";
 import { isAtLeast } from "../types/version-order.ts";
-import { checkSnapshot, type CheckedSnapshot } from "./check-snapshot.ts";
+import { checkContent, type CheckedSnapshot } from "./check-snapshot.ts";
 import { shortRecipient } from "./encryption-of.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { JobError } from "./job-error.ts";
@@ -88,7 +88,7 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
       keyFile,
       path,
       world,
-      expected: { sha256: sent.sha256, encryptedFor, facts },
+      expected: { sha256: sent.sha256, encryptedFor, facts, checked: { sha256: spooled.sha256, facts } },
     });
     const times = { startedAt, completedAt, verifiedAt: world.now() };
     const manifest = manifestOf({ place, backupUid, key, source, checked, encryptedFor, parts, times });
@@ -160,7 +160,7 @@ async function fetchSnapshot(options: TakeBackupOptions): Promise<FetchedSnapsho
     try {
       spooled = await spool(world.disk, path, readSnapshot(source.endpoint, tls, user));
       const name = `the snapshot of ${source.endpoint}`;
-      const { facts } = await checkSnapshot(spooled.file, { name, sha256: spooled.sha256 });
+      const facts = await checkContent(spooled.file, { name });
       return { source, startedAt, spooled, facts };
     } catch (error) {
       await spooled?.file.close();

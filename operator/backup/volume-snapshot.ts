@@ -6,11 +6,11 @@ import { dataFolder, DataFolderError } from "../../server/volume/data-folder.ts"
 import { readStoppedMember } from "../../server/volume/read-stopped-member.ts";
 import type { SnapshotSource } from "../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
-import { checkSnapshot } from "./check-snapshot.ts";
+import { checkContent } from "./check-snapshot.ts";
 import { JobError } from "./job-error.ts";
 import type { JobWorld } from "./job-world.ts";
 import type { SnapshotFacts } from "./snapshot-facts.ts";
-import { spool, withTrailer, type SpooledFile } from "./spool.ts";
+import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
 /** It has to fit into a container's last words, with the rest of the manifest. */
 const TROUBLE_LENGTH_MAX = 300;
@@ -57,12 +57,12 @@ async function read(
   const logTrouble = data.logTrouble?.slice(0, TROUBLE_LENGTH_MAX);
   let spooled: SpooledFile;
   try {
-    spooled = await spool(disk, path, withTrailer(data.database()));
+    spooled = await spoolDatabase(disk, path, data.database());
   } finally {
     await data.close();
   }
   try {
-    const { facts } = await checkSnapshot(spooled.file, { name: "its snapshot" });
+    const facts = await checkContent(spooled.file, { name: "its snapshot" });
     const { selfId = 0n, clusterId = 0n } = data.owner ?? {};
     const ids = { memberId: hexId(selfId), clusterId: hexId(clusterId) };
     const source = { ...ids, endpoint: `${VOLUME_SCHEME}${root}`, serverVersion: "", etcdVersion: "" };

@@ -45,6 +45,7 @@ export class ChangedKeys {
   }
 
   get(key: Uint8Array): NewestRow | undefined {
+    if (this.#size === 0) return undefined;
     const slot = this.#slotOf(...fingerprintOf(key));
     const main = this.#mains[slot] ?? 0;
     if (main === 0) return undefined;

@@ -3,11 +3,11 @@ import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import type { ArchiveTarget } from "../../types/archive-schema.ts";
 import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/manifest.ts";
-import { fetchStored } from "../fetch-stored.ts";
+import { fetchDecrypted } from "../fetch-stored.ts";
 import { JobError } from "../job-error.ts";
 import { requireRoom } from "../require-room.ts";
 import { snapshotFacts } from "../snapshot-facts.ts";
-import { spool, withTrailer, type SpooledFile } from "../spool.ts";
+import { spoolDatabase, type SpooledFile } from "../spool.ts";
 import type { FetchedSnapshot } from "../volume-snapshot.ts";
 import { readCatalogs, type Catalog } from "./catalog.ts";
 import { authRevisionOf, mergedDatabase } from "./merged-database.ts";
@@ -73,7 +73,7 @@ async function merge(
   );
   await newer.read(from, point, baseRevision);
   log(`the archive changes ${String(changed.size)} keys; fetching the backup`);
-  await fetchStored({
+  await fetchDecrypted({
     ...from,
     object: { key, size: sizeBytes },
     path: basePath,
@@ -83,5 +83,5 @@ async function merge(
   log("merging the backup and the archive");
   const pieces = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
   const haveUsersChanged = (newer.authRevision ?? 0) > (await authRevisionOf(base));
-  return { spooled: await spool(disk, join(workFolder, "snapshot.db"), withTrailer(pieces)), haveUsersChanged };
+  return { spooled: await spoolDatabase(disk, join(workFolder, "snapshot.db"), pieces), haveUsersChanged };
 }
