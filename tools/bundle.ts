@@ -31,6 +31,20 @@ const NATIVE_LEVELDOWN: Plugin = {
   },
 };
 
+/** Replaces the cipher with which age-encryption seals the content of a file. */
+function nativeChacha(folder: string): Plugin {
+  return {
+    name: "native-chacha",
+    resolveId: {
+      filter: { id: /^@noble\/ciphers\/chacha\.js$/ },
+      handler: (_, importer) =>
+        importer?.endsWith("/age-encryption/dist/stream.js")
+          ? join(folder, "operator/backup/native-chacha.js")
+          : undefined,
+    },
+  };
+}
+
 /** TypeScript does not rewrite the extension of a dynamic import in a function with `using`, which would fail only when it runs. */
 const NO_SOURCE_IMPORTS: Plugin = {
   name: "no-source-imports",
@@ -70,7 +84,7 @@ const OPERATOR: Program = {
     "operator-config": "operator/config/config",
     "run-operator": "operator/cli/run-operator",
   },
-  external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|@azure|age-encryption)(\/|$)/,
+  external: /^(leveldown|@peculiar\/x509|reflect-metadata|@kubernetes|@aws-sdk|@azure)(\/|$)/,
   output: { dir: "lib", format: "esm" },
 };
 
@@ -94,7 +108,7 @@ export async function bundle(folder: string): Promise<void> {
       input,
       platform: "node",
       external,
-      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, DECODED_DESCRIPTORS, NO_SOURCE_IMPORTS],
+      plugins: [HTTP_WITHOUT_FETCH, NATIVE_LEVELDOWN, nativeChacha(folder), DECODED_DESCRIPTORS, NO_SOURCE_IMPORTS],
       logLevel: "warn",
     });
     await built.write({

@@ -1,6 +1,7 @@
 import { deleteBackup } from "./delete-backup.ts";
 import type { StoreFlags } from "./open-store.ts";
-import { runJob, type JobEnvironment } from "./run-job.ts";
+import type { JobEnvironment } from "./job-result.ts";
+import { runJob } from "./run-job.ts";
 import { storedManifest } from "./stored-manifest.ts";
 
 /** What `kvorum-operator backup-delete` is told. */

@@ -2,7 +2,8 @@ import { readCatalogs } from "./archive/catalog.ts";
 import { chainFrom } from "./archive/coverage.ts";
 import { findLatest } from "./find-latest.ts";
 import type { StoreFlags } from "./open-store.ts";
-import { runJob, type JobEnvironment } from "./run-job.ts";
+import type { JobEnvironment } from "./job-result.ts";
+import { runJob } from "./run-job.ts";
 
 /** What `kvorum-operator backup-find` is told. */
 export interface BackupFindFlags extends StoreFlags {

@@ -4,7 +4,8 @@ import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
 import { JobError, jobErrorOf } from "./job-error.ts";
 import { uriOf, type StoreFlags } from "./open-store.ts";
-import { runJob, type JobEnvironment } from "./run-job.ts";
+import type { JobEnvironment } from "./job-result.ts";
+import { runJob } from "./run-job.ts";
 import { takeBackup } from "./take-backup.ts";
 
 /** What `kvorum-operator backup-upload` is told. */

@@ -1,5 +1,6 @@
 import type { StoreFlags } from "./open-store.ts";
-import { runJob, type JobEnvironment } from "./run-job.ts";
+import type { JobEnvironment } from "./job-result.ts";
+import { runJob } from "./run-job.ts";
 import { verifyBackup } from "./verify-backup.ts";
 
 /** What `kvorum-operator backup-verify` is told. */

@@ -1,7 +1,8 @@
 import type { StoreFlags } from "./open-store.ts";
 import { prepareReplacement } from "./prepare-replacement.ts";
 import { restoreFetch } from "./restore-fetch.ts";
-import { runJob, type JobEnvironment } from "./run-job.ts";
+import type { JobEnvironment } from "./job-result.ts";
+import { runJob } from "./run-job.ts";
 
 /** What `kvorum-operator restore-fetch` is told. */
 export interface RestoreFetchFlags extends StoreFlags {

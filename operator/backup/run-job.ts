@@ -1,3 +1,4 @@
+import { useNativeCrc32c } from "../../server/host/native-crc32c.ts";
 import { nodeClock } from "../../server/host/node-clock.ts";
 import type { JobResult } from "../types/job-result.ts";
 import { jobErrorOf } from "./job-error.ts";
@@ -7,8 +8,6 @@ import type { ObjectStore } from "./object-store.ts";
 import { openStore, type StoreFlags } from "./open-store.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-export type { JobEnvironment };
-
 /** The work of a command. It opens its store when it needs it: what can be known without it is not held up by it. */
 export type Job = (open: () => Promise<ObjectStore>, world: JobWorld) => Promise<JobResult>;
 
@@ -17,6 +16,7 @@ export type Job = (open: () => Promise<ObjectStore>, world: JobWorld) => Promise
  * last words. Resolves with the exit code.
  */
 export async function runJob(flags: StoreFlags, environment: JobEnvironment, job: Job): Promise<number> {
+  useNativeCrc32c();
   const world = jobWorld(environment.log);
   const finish = (result: JobResult): Promise<number> => finishJob(world.disk, environment, result);
   const watch = new StallWatch(world, nodeClock, (error) => {

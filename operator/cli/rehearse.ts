@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Command } from "commander";
 import type { RehearseOptions } from "../backup/rehearsal/rehearse.ts";
-import type { JobEnvironment } from "../backup/run-job.ts";
+import type { JobEnvironment } from "../backup/job-result.ts";
 import { PORTS } from "../types/names.ts";
 import { runWork } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { StoreFlags } from "../backup/open-store.ts";
-import type { JobEnvironment } from "../backup/run-job.ts";
+import type { JobEnvironment } from "../backup/job-result.ts";
 import { JobFailed } from "./job-failed.ts";
 import type { Terminal } from "./terminal.ts";
 
