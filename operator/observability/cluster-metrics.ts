@@ -3,9 +3,9 @@ import type { LabelledValue, Registry } from "./registry.ts";
 /** What is exported about one cluster; what is undefined has no series. */
 export interface ClusterSample {
   /** Unix time of the look that all this comes from. */
-  readonly lookedAtSeconds: number;
-  readonly wantedMembers: number;
-  readonly readyMembers: number;
+  readonly lookedAtSeconds?: number;
+  readonly wantedMembers?: number;
+  readonly readyMembers?: number;
   readonly voters?: number;
   readonly learners?: number;
   /** Unix time of the newest backup that has been verified. */
@@ -13,7 +13,7 @@ export interface ClusterSample {
   /** Unix time at which the cluster's oldest backup schedule was created. */
   readonly scheduleCreatedSeconds?: number;
   readonly archiveLagSeconds?: number;
-  readonly restorable?: number;
+  readonly restorable?: ConditionSample["status"];
   readonly lastRehearsalSeconds?: number;
   /** Unix time at which the first of the certificates expires if it is not renewed before. */
   readonly certificateExpirySeconds?: number;
@@ -37,8 +37,9 @@ export interface MemberSample {
   readonly dbSizeInUseBytes?: number;
 }
 
-interface Known {
-  readonly labels: Readonly<Record<string, string>>;
+/** A sample, and the cluster that it describes. */
+export interface LabelledSample {
+  readonly labels: Readonly<Record<"namespace" | "cluster", string>>;
   readonly sample: ClusterSample;
 }
 
@@ -46,7 +47,8 @@ const CONDITION_VALUES = { True: 1, False: 0, Unknown: -1 } as const;
 
 /** The clusters' own gauges, `kvorum_cluster_*`: set at each look at a cluster, gone when it is forgotten. */
 export class ClusterMetrics {
-  readonly #clusters = new Map<string, Known>();
+  readonly #clusters = new Map<string, LabelledSample>();
+  #external: () => readonly LabelledSample[] = () => [];
 
   constructor(registry: Registry) {
     const cluster = ["namespace", "cluster"];
@@ -79,7 +81,7 @@ export class ClusterMetrics {
     each(
       "kvorum_cluster_restorable",
       "The condition Restorable of the cluster's schedules: 1 for True, 0 for False and -1 for Unknown.",
-      (sample) => sample.restorable,
+      ({ restorable }) => restorable && CONDITION_VALUES[restorable],
     );
     each(
       "kvorum_cluster_last_rehearsal_timestamp_seconds",
@@ -130,6 +132,11 @@ export class ClusterMetrics {
     this.#clusters.set(`${namespace}/${name}`, { labels: { namespace, cluster: name }, sample });
   }
 
+  /** Sets the source of the samples of etcd clusters that the operator only backs up. Each scrape reads it. */
+  setExternal(samples: () => readonly LabelledSample[]): void {
+    this.#external = samples;
+  }
+
   /** The cluster is no more. */
   forget(namespace: string, name: string): void {
     this.#clusters.delete(`${namespace}/${name}`);
@@ -143,7 +150,7 @@ export class ClusterMetrics {
   }
 
   #seriesOf(read: (sample: ClusterSample) => readonly LabelledValue[]): readonly LabelledValue[] {
-    return [...this.#clusters.values()].flatMap(({ labels, sample }) =>
+    return [...this.#clusters.values(), ...this.#external()].flatMap(({ labels, sample }) =>
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );
   }

@@ -18,6 +18,7 @@ import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
+import { externalSamples } from "./backup-sample.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule } from "./schedule-observation.ts";
@@ -34,6 +35,7 @@ export class EtcdBackupScheduleController {
 
   constructor(world: ControllerWorld) {
     this.#world = world;
+    world.clusterMetrics.setExternal(() => externalSamples(world));
   }
 
   /** Does for the schedule with that key (`namespace/name`) what is due. */

@@ -1,3 +1,4 @@
+import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
 import { findCondition, type ConditionUpdate } from "../../types/condition.ts";
 import type { ClusterReason } from "../../types/condition-reason.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
@@ -32,7 +33,8 @@ export interface BackupReadiness {
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: BackupsOfCluster): BackupReadiness {
   // A backup from the archive is new by its date and old by its data, and fails if its target is wrong.
   const own = backups.filter(
-    ({ spec, status }) => !spec.fromArchive && !spec.external && (status?.clusterUID ?? clusterUid) === clusterUid,
+    ({ spec, status }) =>
+      !spec.fromArchive && (spec.external ? EXTERNAL_FOLDER : (status?.clusterUID ?? clusterUid)) === clusterUid,
   );
   const success = newest(own.flatMap(successOf));
   const failure = newest(own.flatMap(failureOf));

@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdBackupSchedule } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -15,7 +14,11 @@ afterEach(() => simulation.stop());
 
 const schedule = () => simulation.objects.get("schedules", "h");
 const restorable = () => findCondition(schedule().status.conditions, "Restorable");
-const metric = () => clusterSample(simulation.cluster(), 0, [schedule()]).restorable;
+async function metric(name = "restorable", labels = 'cluster="x"') {
+  const series = `kvorum_cluster_${name}{namespace="ns",${labels}} `;
+  const line = (await simulation.metrics.text()).text.split("\n").find((each) => each.startsWith(series));
+  return line && Number(line.slice(series.length));
+}
 const backups = () =>
   simulation.objects
     .list("backups")
@@ -39,11 +42,15 @@ async function rehearses(spec = {}) {
 
 test("the first backup is rehearsed at once, the Job is deleted, and the status goes with the field", async () => {
   await rehearses();
-  expect([restorable().status, schedule().status.lastRehearsal.backup, metric()]).toEqual(["True", backups()[0], 1]);
+  expect([restorable().status, schedule().status.lastRehearsal.backup, await metric()]).toEqual([
+    "True",
+    backups()[0],
+    1,
+  ]);
   expect(simulation.objects.find("jobs", "h-rehearsal")).toBeUndefined();
   simulation.objects.patch("schedules", "h", { spec: { rehearsal: null } });
   await simulation.lives();
-  expect([restorable(), schedule().status.lastRehearsal, metric()]).toEqual([undefined, undefined, undefined]);
+  expect([restorable(), schedule().status.lastRehearsal, await metric()]).toEqual([undefined, undefined, undefined]);
 });
 
 test("a backup that fails is tried again until it passes, and the retention keeps the last one that passed", async () => {
@@ -53,7 +60,7 @@ test("a backup that fails is tried again until it passes, and the retention keep
   const passed = schedule().status.lastRehearsal.backup;
   simulation.nature.jobs.rehearsalFailure = "KeyNotFound";
   for (let hours = 0; hours < 3; hours++) await passes(HOUR);
-  expect([restorable().status, restorable().reason, metric()]).toEqual(["False", "KeyNotFound", 0]);
+  expect([restorable().status, restorable().reason, await metric()]).toEqual(["False", "KeyNotFound", 0]);
   expect(restorable().message).toMatch(/^h-\d+ cannot be restored: the cause/);
   expect(schedule().status.retained).toEqual([{ name: passed, reason: "Rehearsed" }]);
   expect(backups().includes(first)).toBe(first === passed);
@@ -66,7 +73,7 @@ test("a backup that fails is tried again until it passes, and the retention keep
 test("a Job that cannot be created or run gives Unknown, which does not replace False", async () => {
   simulation.nature.jobs.rehearsalFailure = "NoSpace";
   await rehearses();
-  expect([restorable().status, restorable().reason, metric()]).toEqual(["Unknown", "NoSpace", -1]);
+  expect([restorable().status, restorable().reason, await metric()]).toEqual(["Unknown", "NoSpace", -1]);
   for (const failure of ["Damaged", "NoSpace"]) {
     simulation.nature.jobs.rehearsalFailure = failure;
     await passes(HOUR);
@@ -86,4 +93,18 @@ test("an external etcd is backed up and rehearsed without a cluster, once its Se
   await passes(40 / 86_400);
   expect(simulation.objects.list("backups")[0].status.key).toMatch(/^ns\/shop\/external\//);
   expect(restorable().status).toBe("True");
+});
+
+test("an external etcd has the series that the alerts about backups read, until its schedule is gone", async () => {
+  const shop = 'cluster="shop"';
+  simulation.nature.jobs.rehearsalFailure = "Damaged";
+  await rehearses({ clusterRef: { name: "shop" }, external: { endpoints: ["http://etcd.shop.svc:2379"] } });
+  const completedAt = Date.parse(simulation.objects.list("backups")[0].status.completedAt) / 1000;
+  expect(await metric("restorable", shop)).toBe(0);
+  expect(await metric("last_backup_timestamp_seconds", shop)).toBe(completedAt);
+  expect(await metric("condition", `${shop},type="BackupReady"`)).toBe(1);
+  expect(await metric("wanted_members", shop)).toBeUndefined();
+  simulation.objects.delete("schedules", "h");
+  await passes(0);
+  expect(await metric("restorable", shop)).toBeUndefined();
 });

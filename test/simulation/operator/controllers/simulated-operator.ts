@@ -57,7 +57,10 @@ export class SimulatedOperator {
     ];
   }
 
-  static async start({ kube, members, clock, platform, log }: Surroundings): Promise<SimulatedOperator> {
+  static async start(
+    { kube, members, clock, platform, log }: Surroundings,
+    registry = new Registry(),
+  ): Promise<SimulatedOperator> {
     const connection = kube.connect();
     const { client } = connection;
     const informers = new Informers({
@@ -80,7 +83,7 @@ export class SimulatedOperator {
       releases: new ReleaseMemory(),
       signer: SIGNER,
       platform,
-      clusterMetrics: new ClusterMetrics(new Registry()),
+      clusterMetrics: new ClusterMetrics(registry),
       logger: operatorLogger({ level: "info", format: "text", destination: { write: (line) => log.push(line) } }),
       clock,
       isLeader: () => true,

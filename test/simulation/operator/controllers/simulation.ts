@@ -2,6 +2,7 @@ import { vi } from "vitest";
 import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
 import { hearFailpoints } from "../../../../operator/config/failpoint.ts";
 import type { FailpointName } from "../../../../operator/config/failpoints.ts";
+import { Registry } from "../../../../operator/observability/registry.ts";
 import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
 import type { EtcdCluster } from "../../../../operator/types/etcd-cluster.ts";
 import { requireChartRole } from "../../../support/chart-role.ts";
@@ -55,6 +56,8 @@ export class Simulation {
   lostLife: string | undefined;
   readonly #honesty = new HonestStatus();
   readonly #killAt: Moment | undefined;
+  /** The metrics of the first operator. */
+  readonly metrics = new Registry();
   #operator!: SimulatedOperator;
   #version = 0;
   #isKilled = false;
@@ -76,7 +79,7 @@ export class Simulation {
   static async start(killAt?: Moment): Promise<Simulation> {
     const simulation = new Simulation(killAt);
     vi.useFakeTimers({ toFake: ["Date"], now: START_MS });
-    simulation.#operator = await SimulatedOperator.start(simulation);
+    simulation.#operator = await SimulatedOperator.start(simulation, simulation.metrics);
     return simulation;
   }
 

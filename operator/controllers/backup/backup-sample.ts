@@ -1,0 +1,49 @@
+import { keyText, parseKey } from "../../kube/object-key.ts";
+import type { ClusterSample, LabelledSample } from "../../observability/cluster-metrics.ts";
+import { backupReadiness, type LastBackup } from "../../plan/backup/backup-readiness.ts";
+import { EXTERNAL_FOLDER } from "../../types/backup-layout.ts";
+import { findCondition } from "../../types/condition.ts";
+import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { ControllerWorld } from "../controller-world.ts";
+import { BY_CLUSTER_REF } from "./backup-indexes.ts";
+
+/** The values of the metrics about a cluster's backups, archive and rehearsals. */
+export function backupSample(
+  lastBackup: LastBackup | undefined,
+  schedules: readonly EtcdBackupSchedule[],
+): Omit<ClusterSample, "conditions" | "members"> {
+  const created = schedules.flatMap(({ metadata }) => metadata.creationTimestamp ?? []).map((time) => Date.parse(time));
+  const lags = schedules.flatMap((schedule) => schedule.status?.archive?.lagSeconds ?? []);
+  const verdicts = schedules.flatMap(
+    (schedule) => findCondition(schedule.status?.conditions, "Restorable")?.status ?? [],
+  );
+  const restorable = (["False", "Unknown", "True"] as const).find((verdict) => verdicts.includes(verdict));
+  const rehearsed = schedules
+    .flatMap((schedule) => schedule.status?.lastRehearsal?.time ?? [])
+    .map((time) => Date.parse(time));
+  return {
+    ...(lastBackup && { lastBackupSeconds: Date.parse(lastBackup.time) / 1000 }),
+    ...(created.length > 0 && { scheduleCreatedSeconds: Math.min(...created) / 1000 }),
+    ...(lags.length > 0 && { archiveLagSeconds: Math.max(...lags) }),
+    ...(restorable && { restorable }),
+    ...(rehearsed.length > 0 && { lastRehearsalSeconds: Math.max(...rehearsed) / 1000 }),
+  };
+}
+
+/** One sample for each name under which schedules back up an external etcd. An EtcdCluster with that name keeps its own series. */
+export function externalSamples({ informers }: Pick<ControllerWorld, "informers">): readonly LabelledSample[] {
+  const external = informers.schedules.list().filter(({ spec }) => spec.external);
+  const groups = Map.groupBy(external, ({ metadata: { namespace }, spec }) =>
+    keyText({ namespace, name: spec.clusterRef.name }),
+  );
+  return [...groups]
+    .filter(([key]) => !informers.clusters.get(key))
+    .map(([key, schedules]) => {
+      const backups = informers.backups.byIndex(BY_CLUSTER_REF, key);
+      const known = { clusterUid: EXTERNAL_FOLDER, backups, schedules, lastBackup: undefined };
+      const { condition, lastBackup } = backupReadiness(known);
+      const { namespace, name } = parseKey(key);
+      const sample = { ...backupSample(lastBackup, schedules), conditions: [condition], members: [] };
+      return { labels: { namespace, cluster: name }, sample };
+    });
+}
