@@ -115,6 +115,13 @@ describe("kubectl's conventions", () => {
 const inDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString();
 
 describe("status", () => {
+  test("it warns of an even size, but not during a takeover", async () => {
+    objects.patch("clusters", "x", { spec: { replicas: 4 } });
+    expect((await run("status x")).stdout).toContain("EvenSize");
+    objects.setStatus("clusters", "x", { ...HEALTHY, takeOver: { phase: "Holding" } });
+    expect((await run("status x")).stdout).not.toContain("EvenSize");
+  });
+
   test("it shows the lag, has no colour in a pipe, and reads no Secret", async () => {
     const { stdout } = await run("status x");
     expect(stdout).toMatch(/^x-1 +Follower +Healthy +7 +- +2 KiB/m);
