@@ -1,7 +1,7 @@
 import { jobKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { DeletionObservation } from "../../plan/backup/backup-deletion.ts";
-import { ARCHIVE_SOURCE, backupSource } from "../../plan/backup/backup-source.ts";
+import { ARCHIVE_SOURCE, backupSource, type BackupSource } from "../../plan/backup/backup-source.ts";
 import type { BackupObservation } from "../../plan/backup/backup-step.ts";
 import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source.ts";
@@ -25,24 +25,25 @@ type Looking = Pick<ControllerWorld, "client" | "informers" | "clock">;
 
 /** Builds the observation that `backupStep` decides on, from the informer caches. */
 export async function observeBackup(world: Looking, backup: EtcdBackup): Promise<BackupObservation> {
-  const { clusterRef, member, fromVolume, fromArchive, external } = backup.spec;
-  const { name } = clusterRef;
-  const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
   const store = storeOf(world, backup);
   return {
     nowMs: world.clock.unixMs(),
     backup,
-    source: external
-      ? await externalSource(world, backup, external)
-      : fromArchive
-        ? ARCHIVE_SOURCE
-        : fromVolume === true
-          ? volumeSource(cluster, memberVolume(world, cluster, member ?? ""))
-          : backupSource(name, cluster, member),
+    source: await sourceOf(world, backup),
     hasStore: store !== undefined,
     isStoreOnVolume: store?.spec.persistentVolumeClaim !== undefined,
     upload: await outcomeOf(world, backup, "upload"),
   };
+}
+
+async function sourceOf(world: Looking, backup: EtcdBackup): Promise<BackupSource> {
+  const { clusterRef, member, fromVolume, fromArchive, external } = backup.spec;
+  if (external) return externalSource(world, backup, external);
+  if (fromArchive) return ARCHIVE_SOURCE;
+  const { name } = clusterRef;
+  const cluster = world.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
+  if (fromVolume === true) return volumeSource(cluster, memberVolume(world, cluster, member ?? ""));
+  return backupSource(name, cluster, member);
 }
 
 function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, member: string): MemberVolume {

@@ -1,7 +1,8 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { claimKind, deploymentKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
-import { archiveObstacle, type ArchiveTrouble, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import { archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import { archiverDeployment, type ArchiveWork } from "../../resources/archiver-deployment.ts";
 import type { ArchiverState } from "../../types/archive-schema.ts";
@@ -61,10 +62,7 @@ async function removeArchiver({ client }: ControllerWorld, schedule: EtcdBackupS
 }
 
 /** The archiver would hold any other volume, and backup Jobs on other nodes would wait for it for ever. */
-async function unsharedVolume(
-  { client }: ControllerWorld,
-  { store }: ArchiveWork,
-): Promise<ArchiveTrouble | undefined> {
+async function unsharedVolume({ client }: ControllerWorld, { store }: ArchiveWork): Promise<JobTrouble | undefined> {
   const name = store.spec.persistentVolumeClaim?.claimName;
   if (name === undefined) return undefined;
   const { items } = await client.list(claimKind, {

@@ -5,7 +5,7 @@ import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { ANNOTATIONS, rehearsalJobName } from "../../types/names.ts";
-import { BY_BACKUP, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
+import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
 import type { StoredJob } from "./backup-job-outcome.ts";
@@ -25,6 +25,7 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
     spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
   const rehearsing = rehearsalJobOf(world, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
   const rehearsed = [rehearsing, status?.lastRehearsal?.backup];
+  const rebuilding = storesOfRebuilds(world, schedule);
   return {
     nowMs,
     schedule,
@@ -35,7 +36,9 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
       .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
       .map(({ metadata }) => metadata.name),
     ended: backups
-      .flatMap((backup) => endedBackup(backup, isInUse(world, backup)) ?? [])
+      .flatMap(
+        (backup) => endedBackup(backup, rebuilding.has(backup.spec.storeRef.name) || isInUse(world, backup)) ?? [],
+      )
       .map((each) => (rehearsed.includes(each.name) ? { ...each, isRehearsed: true } : each)),
     backups,
     obstacle: obstacleOf(world, schedule),
@@ -65,16 +68,18 @@ function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
   return Number.isNaN(time) ? [] : [time];
 }
 
-/** A restore reads it until it is over. A rebuild from the archive may start from any backup of its cluster. */
+/** A rebuild from the archive may start from any backup of its cluster in these stores. */
+function storesOfRebuilds({ informers }: ControllerWorld, { metadata, spec }: EtcdBackupSchedule): ReadonlySet<string> {
+  const cluster = keyText({ namespace: metadata.namespace, name: spec.clusterRef.name });
+  const backups = informers.backups.byIndex(BY_CLUSTER_REF, cluster);
+  const rebuilds = backups.filter((backup) => backup.spec.fromArchive && !outcomeOf(backup));
+  return new Set(rebuilds.map((backup) => backup.spec.storeRef.name));
+}
+
+/** A restore reads it until it is over. */
 function isInUse({ informers }: ControllerWorld, backup: EtcdBackup): boolean {
   const { metadata, spec, status } = backup;
   const store = keyText({ namespace: metadata.namespace, name: spec.storeRef.name });
-  const isRebuilding = informers.backups
-    .byIndex(BY_STORE, store)
-    .some(
-      (other) => other.spec.fromArchive && other.spec.clusterRef.name === spec.clusterRef.name && !outcomeOf(other),
-    );
-  if (isRebuilding) return true;
   const byPlace = informers.restores
     .byIndex(BY_STORE, store)
     .filter((restore) => restore.status?.snapshot !== undefined && restore.status.snapshot.key === status?.key);

@@ -5,24 +5,19 @@ import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { clipped } from "./status-message.ts";
+import type { JobTrouble } from "./job-outcome.ts";
 
 /** An archiver that is overtaken again and again causes at most one extra backup in this time. */
 const EXTRA_BACKUP_EVERY_MS = 900_000;
 
-/** Why an archive is not being written. */
-export interface ArchiveTrouble {
-  readonly reason: string;
-  readonly message: string;
-}
-
 /** What the archiver has reported, or why there is no report. */
-export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: ArchiveTrouble };
+export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobTrouble };
 
 /** Why a schedule with `spec.archive` should have no archiver at the moment. */
 export function archiveObstacle(
   { schedule, obstacle }: ObservedSchedule,
   cluster: EtcdCluster | undefined,
-): ArchiveTrouble | undefined {
+): JobTrouble | undefined {
   if (schedule.spec.suspend) return { reason: "Suspended", message: "spec.suspend is true" };
   if (obstacle || !cluster) return obstacle;
   const { metadata, status } = cluster;

@@ -1,3 +1,4 @@
+import { secretText } from "../../../certificates/secret-data.ts";
 import { isAuthEnabled } from "../../../etcd/authentication.ts";
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
 import { resultOf } from "../../../etcd/etcd-failure.ts";
@@ -73,11 +74,7 @@ async function logIn(
   const secret = await externalSecret(world, namespace, userSecretRef.name);
   if (!("data" in secret)) return { clients: world.members, trouble: secret.message };
   const [name = "root", password] = ["username", passwordKey].map((key) =>
-    Object.hasOwn(secret.data, key)
-      ? Buffer.from(secret.data[key] ?? "", "base64")
-          .toString()
-          .replace(/\r?\n$/, "")
-      : undefined,
+    Object.hasOwn(secret.data, key) ? secretText(secret.data, key)?.replace(/\r?\n$/, "") : undefined,
   );
   if (password !== undefined) return { clients: world.members.as({ name, password }) };
   const trouble = `the Secret ${userSecretRef.name} has no key ${passwordKey}: set spec.bootstrap.takeOver.passwordKey`;
