@@ -36,9 +36,9 @@ import { otherTools } from "./scenarios/other-tools.ts";
 import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { pointInTime } from "./scenarios/point-in-time.ts";
-import { importEtcd } from "./scenarios/import-etcd.ts";
+import { importEtcd, importOverTls } from "./scenarios/import-etcd.ts";
 import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
-import { giveBackEtcd, takeOverEtcd } from "./scenarios/take-over-etcd.ts";
+import { takeovers } from "./scenarios/take-over-etcd.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
@@ -118,8 +118,8 @@ export const ALL: readonly Scenario[] = [
   pointInTime,
   rehearseRestores,
   importEtcd,
-  takeOverEtcd,
-  giveBackEtcd,
+  importOverTls,
+  ...takeovers,
   otherTools,
   shrinkBehindService,
 ];

@@ -1,6 +1,10 @@
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { TestAuthority } from "../../support/certificates.ts";
 import { plugin } from "../harness/plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { LOGIN, podAddresses, rootClient, startSourceEtcd } from "../harness/source-etcd.ts";
+import { LOGIN, podAddresses, rootClient, startSourceEtcd, TLS_PORT } from "../harness/source-etcd.ts";
 
 export const importEtcd: Scenario = {
   id: "import",
@@ -33,5 +37,38 @@ export const importEtcd: Scenario = {
       is.modRevision === was.modRevision && is.lease === ID,
       "a plain client logs in as before, and finds the key with its lease",
     );
+  },
+};
+
+/** Creates the Secrets of the server and of the user root. */
+async function applyCertificates(test) {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-import-"));
+  const authority = await TestAuthority.make(folder.path, "source");
+  for (const name of ["server", "root"]) {
+    const { certFile, keyFile } = await authority.issue(name, ["etcd"]);
+    const [ca, cert, key] = [authority.caFile, certFile, keyFile].map((file) => readFileSync(file, "utf8"));
+    const metadata = { name, labels: { "kvorum.io/external-etcd": "true" } };
+    const stringData = { "ca.crt": ca, "tls.crt": cert, "tls.key": key };
+    await test.apply({ apiVersion: "v1", kind: "Secret", metadata, stringData });
+  }
+}
+
+export const importOverTls: Scenario = {
+  id: "import-tls",
+  title: "kubectl kvorum import copies etcd 3.5 with the client certificate of root",
+  needsS3: true,
+  run: async (test) => {
+    using cleanUp = new DisposableStack();
+    await applyCertificates(test);
+    const addresses = await startSourceEtcd(test, 1, { release: "3.5", tlsSecret: "server" });
+    const source = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
+    await source.kv.put({ key: Buffer.from("/shop/a"), value: Buffer.from("from 3.5") });
+    const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi"];
+    const imported = await plugin(test, ["import", "x", ...flags, "--tls-secret=root"]);
+    test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
+    const mode = await test.kubectl("get", "etcdcluster", "x", "-o=jsonpath={.status.tls.mode}");
+    test.check(mode.trim() === "Required", "the new cluster requires TLS");
+    const read = await plugin(test, ["etcdctl", "x", "--as-root", "--", "get", "/shop/a"]);
+    test.check(/from 3\.5/.test(read.stdout), `it has the key${read.text}`);
   },
 };

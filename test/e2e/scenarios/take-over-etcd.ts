@@ -93,8 +93,8 @@ async function memberNames({ clients }) {
     .join(" ");
 }
 
-async function join(test, application, size) {
-  const addresses = await startSourceEtcd(test, size);
+async function join(test, application, size, release) {
+  const addresses = await startSourceEtcd(test, size, { release });
   await application.moveTo(addresses);
   await application.start();
   const takeOver = { endpoints: ["http://etcd:2379"], ...LOGIN };
@@ -109,12 +109,12 @@ async function join(test, application, size) {
   return addresses;
 }
 
-export const takeOverEtcd: Scenario = {
-  id: "takeover",
-  title: "four members take over three of real etcd, with authentication on and under writes",
+const finishing = (id, release): Scenario => ({
+  id,
+  title: `four members take over three of etcd ${release}, with authentication on and under writes`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 3);
+    await join(test, application, 3, release);
     await reaches(test, "Holding");
     test.check((await status(test)).leader.startsWith("x-"), "it holds, and one of its members leads");
     const refusal = await test.refusal(
@@ -134,14 +134,14 @@ export const takeOverEtcd: Scenario = {
     test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only its own members are left");
     await application.judge(test);
   },
-};
+});
 
-export const giveBackEtcd: Scenario = {
-  id: "takeover-back",
-  title: "a takeover gives back when told to, and before a foreground deletion",
+const givingBack = (id, release): Scenario => ({
+  id,
+  title: `a takeover gives back to etcd ${release} when told to, and before a foreground deletion`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 1);
+    await join(test, application, 1, release);
     await reaches(test, "Holding");
     await goOn(test, "GiveBack");
     await reaches(test, "GivenBack");
@@ -155,4 +155,11 @@ export const giveBackEtcd: Scenario = {
     await waitUntil("the cluster's objects are gone", async () => (await left()).trim() === "" || undefined, PATIENCE);
     await application.judge(test);
   },
-};
+});
+
+export const takeovers = [
+  finishing("takeover", "3.6"),
+  givingBack("takeover-back", "3.6"),
+  finishing("takeover-35", "3.5"),
+  givingBack("takeover-back-35", "3.5"),
+];
