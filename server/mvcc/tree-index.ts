@@ -117,12 +117,12 @@ export class TreeIndex implements HistoryIndex {
    * which go to `dropped`; returns where to go on.
    */
   compact(from: ByteString, revision: Revision, limit: number, dropped: KeyVersion[]): ByteString | undefined {
-    let block: KeyBlock | undefined = this.#blockFor(from);
+    let block = this.#blockFor(from);
     const history = new KeyIndex(block, 0);
     let position = block.lowerBound(from);
     let left = limit;
-    while (block) {
-      const { next, count }: KeyBlock = block;
+    for (;;) {
+      const { next, count } = block;
       const emptied = new Set<number>();
       for (; position < count && left > 0 && dropped.length < limit; position++) {
         const slot = block.slotAt(position);
@@ -130,12 +130,13 @@ export class TreeIndex implements HistoryIndex {
         if (!history.moveTo(block, slot).compact(revision, dropped)) emptied.add(slot);
       }
       const rest = position < count ? block.keyAt(position) : undefined;
+      const onward = next?.keyAt(0);
       this.#clean(block, emptied);
-      if (rest !== undefined) return rest;
-      block = next;
-      position = 0;
+      if (rest !== undefined || onward === undefined) return rest;
+      // A merge may have moved visited keys into the next block.
+      block = this.#blockFor(onward);
+      position = block.lowerBound(onward);
     }
-    return undefined;
   }
 
   #blockFor(key: ByteString): KeyBlock {
