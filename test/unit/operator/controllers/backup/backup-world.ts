@@ -6,6 +6,8 @@ import type { ControllerWorld } from "../../../../../operator/controllers/contro
 import { Informers } from "../../../../../operator/controllers/informers.ts";
 import type { JobResult } from "../../../../../operator/types/job-result.ts";
 import { Applier } from "../../../../../operator/kube/applier.ts";
+import { ClusterMetrics } from "../../../../../operator/observability/cluster-metrics.ts";
+import { Registry } from "../../../../../operator/observability/registry.ts";
 import { EventRecorder } from "../../../../../operator/kube/event-recorder.ts";
 import { isFault } from "../../../../../operator/kube/kube-error.ts";
 import type { WorkResult } from "../../../../../operator/kube/work-queue.ts";
@@ -101,6 +103,7 @@ export class BackupWorld {
       logger: pino({ level: "silent" }),
       clock,
       isLeader: () => true,
+      clusterMetrics: new ClusterMetrics(new Registry()),
     } as unknown as ControllerWorld;
     this.#worlds.push(world);
     return world;
