@@ -205,11 +205,11 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", (
 });
 
 test("a compaction never goes back to the keys that it has moved into the next block", () => {
-  const name = (n) => `key ${String(n).padStart(3, "0")}`;
+  const names = Array.from({ length: 200 }, (_, n) => `key ${String(n).padStart(3, "0")}`);
   for (let limit = 1; limit <= 40; limit++) {
     const pair = new Pair();
-    for (let n = 0; n < 200; n++) pair.write(name(n), false);
-    for (let n = 0; n < 200; n++) if (n % 5 !== 0) pair.write(name(n), true);
+    for (const name of names) pair.write(name, false);
+    for (const name of names.filter((_, n) => n % 5 !== 0)) pair.write(name, true);
     pair.compact(pair.revision + 1, limit);
     expect(pair.index.aliveCount).toBe(40);
   }
