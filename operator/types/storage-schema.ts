@@ -16,10 +16,13 @@ export const VOLUMES_DO_NOT_SHRINK: Rule = {
 
 /**
  * For the whole object: smaller volumes must hold the data below 80% of a quota of half their size. The sizes in the status
- * can be a minute old, so the operator checks again. A quantity inside the loop would exceed the cost budget of Kubernetes 1.30.
+ * can be a minute old, so the operator checks again.
+ *
+ * The list of one element parses the quantity once. On Kubernetes 1.29, a quantity inside the loop exceeds the cost budget,
+ * and so does `max()` on the result of `map`.
  */
 export const DATA_FITS: Rule = {
-  rule: `!${renews("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || size(oldSelf.status.members) == 0 || oldSelf.status.members.map(m, has(m.dbSizeInUseBytes) ? double(m.dbSizeInUseBytes) : 0.0).max() * 2.5 < quantity(string(self.spec.storage.size)).asApproximateFloat()`,
+  rule: `!${renews("self.spec.storage")} || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))`,
   message:
     "the data does not fit into storage.size: use at least 2.5 times the dbSizeInUseBytes in status.members, or delete keys and compact first",
   fieldPath: ".spec.storage.size",

@@ -9,14 +9,16 @@ import {
 } from "../../tools/kubernetes/binaries.ts";
 import { runningStore } from "../../tools/kubernetes/running-store.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
+import { OLDEST_KUBERNETES } from "../support/oldest-kubernetes.ts";
 import { Verdicts } from "../support/verdicts.ts";
 
 const HELP = `npm run suite -- every-kubernetes [--all]
 
-Checks that real API servers accept the chart and its examples: Kubernetes 1.30, and KVORUM_KUBERNETES or the newest.
+Checks that real API servers accept the chart and its examples: the oldest Kubernetes that the chart claims
+(${OLDEST_KUBERNETES}), and KVORUM_KUBERNETES or the newest.
 
-  --all   Check every supported minor version that needs no build, and the newest. Also validate the CRDs and the
-          operator's objects on each, and run a backup and a restore end to end on the oldest (needs root).
+  --all   Check every supported minor version that needs no build, the oldest and the newest. Also validate the
+          CRDs and the operator's objects on each, and run a backup and a restore end to end on the oldest (needs root).
 `;
 const CHART = "test/integration/chart.ts";
 
@@ -31,14 +33,14 @@ if (values.help) {
 const verdicts = new Verdicts();
 await verdicts.conclude(() => {
   if (values.all) checkAll();
-  else for (const minor of new Set(["1.30", KUBERNETES_MINOR])) run(minor, CHART);
+  else for (const minor of new Set([OLDEST_KUBERNETES, KUBERNETES_MINOR])) run(minor, CHART);
   return Promise.resolve();
 });
 
 function checkAll(): void {
-  const [oldest = ""] = KUBERNETES_MINORS;
   for (const minor of KUBERNETES_MINORS) {
-    if (minor !== NEWEST_KUBERNETES_MINOR && !prebuiltBinaries(kubernetesModule(minor))) {
+    const isRequired = minor === OLDEST_KUBERNETES || minor === NEWEST_KUBERNETES_MINOR;
+    if (!isRequired && !prebuiltBinaries(kubernetesModule(minor))) {
       console.log(`skip Kubernetes ${minor}: neither a download nor conda-forge has it`);
       continue;
     }
@@ -47,7 +49,7 @@ function checkAll(): void {
   }
   // The scenario would use a running cluster, whatever its version.
   if (verdicts.check(runningStore() === undefined, "no other throwaway Kubernetes is running"))
-    run(oldest, "test/e2e/run.ts", "--scenario=backup");
+    run(OLDEST_KUBERNETES, "test/e2e/run.ts", "--scenario=backup");
 }
 
 /** Prints the test's own output only if it fails. */

@@ -1,0 +1,18 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { KUBERNETES_MINORS, NEWEST_KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { OLDEST_KUBERNETES } from "../../support/oldest-kubernetes.ts";
+
+test.each(["README.md", "charts/kvorum/README.md", "docs/operator/install.md"])(
+  "%s claims the oldest Kubernetes that the chart claims, which CI checks",
+  (page) => {
+    const claims = readFileSync(join(repositoryRoot, page), "utf8").matchAll(/Kubernetes\s(1\.\d+)\sor\snewer/g);
+    expect(new Set(Array.from(claims, ([, minor]) => minor))).toEqual(new Set([OLDEST_KUBERNETES]));
+  },
+);
+
+test("the tests have a release of Kubernetes for each end of the supported range", () => {
+  expect([KUBERNETES_MINORS[0], KUBERNETES_MINORS.at(-1)]).toEqual([OLDEST_KUBERNETES, NEWEST_KUBERNETES_MINOR]);
+});
