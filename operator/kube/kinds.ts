@@ -1,4 +1,5 @@
 import type {
+  CoreV1Event,
   V1ConfigMap,
   EventsV1Event,
   V1Job,
@@ -48,6 +49,8 @@ export const networkPolicyKind: ResourceKind<Stored<V1NetworkPolicy>> = namespac
 );
 export const leaseKind: ResourceKind<Stored<V1Lease>> = namespacedKind("coordination.k8s.io/v1", "Lease", "leases");
 export const eventKind: ResourceKind<Stored<EventsV1Event>> = namespacedKind("events.k8s.io/v1", "Event", "events");
+/** The same events in the core API, which is the only one in which the role `view` may list them. */
+export const coreEventKind: ResourceKind<Stored<CoreV1Event>> = namespacedKind("v1", "Event", "events");
 
 /** The archivers. They are not watched. */
 export const deploymentKind: ResourceKind = namespacedKind("apps/v1", "Deployment", "deployments");

@@ -4,6 +4,9 @@ import { delimiter } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { ConnectionError, type Connection, type Credentials } from "./connection.ts";
 
+/** kubectl checks only the entries that it uses, so an incomplete context or cluster elsewhere in the file is no error. */
+const SKIP_INCOMPLETE = { onInvalidEntry: "filter" } as const;
+
 /** Which kubeconfig and which of its contexts; without a file, kubectl's way of finding one. */
 export interface KubeconfigChoice {
   readonly file?: string;
@@ -39,9 +42,9 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
   const config = new KubeConfig();
   try {
     const listed = (process.env["KUBECONFIG"] ?? "").split(delimiter).filter((path) => path !== "");
-    if (file !== undefined) config.loadFromFile(file);
+    if (file !== undefined) config.loadFromFile(file, SKIP_INCOMPLETE);
     else if (listed.length > 0) for (const path of listed) mergeFile(config, path);
-    else config.loadFromDefault();
+    else config.loadFromDefault(SKIP_INCOMPLETE);
   } catch (error) {
     const which = file === undefined ? "the kubeconfig" : `the kubeconfig ${file}`;
     throw new ConnectionError(`${which} cannot be read: ${messageOf(error)}`, { cause: error });
@@ -59,7 +62,7 @@ function load({ file, context }: KubeconfigChoice): KubeConfig {
 function mergeFile(config: KubeConfig, path: string): void {
   const added = new KubeConfig();
   try {
-    added.loadFromFile(path);
+    added.loadFromFile(path, SKIP_INCOMPLETE);
   } catch (error) {
     // kubectl skips a file that does not exist.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;

@@ -13,8 +13,10 @@ import { addRestore } from "./commands/restore.ts";
 import { addStatus } from "./commands/status.ts";
 import { addTop } from "./commands/top.ts";
 import { addUndo } from "./commands/undo.ts";
+import { collect } from "./flag-values.ts";
+import type { ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { ChildFailed, PluginError } from "./plugin-error.ts";
-import { Session, type ConnectionFlags, type OpenSession, type Streams } from "./session.ts";
+import { Session, type OpenSession, type Streams } from "./session.ts";
 
 const COMMANDS = [
   addStatus,
@@ -37,6 +39,8 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
     .option("-n, --namespace <name>", "the cluster's namespace (default: that of the context)")
     .option("--context <name>", "the kubeconfig context to use")
     .option("--kubeconfig <file>", "the kubeconfig file to use")
+    .option("--as <user>", "the Kubernetes user to impersonate")
+    .option("--as-group <group>", "a group to impersonate; may be repeated", collect)
     .version(`kubectl-kvorum ${OPERATOR_VERSION}`, "--version")
     .exitOverride()
     .configureHelp({ helpWidth: 120, showGlobalOptions: true })

@@ -1,5 +1,6 @@
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { systemClock } from "../kube/clock.ts";
+import type { Connection } from "../kube/connection.ts";
 import { podKind } from "../kube/kinds.ts";
 import { KubeClient } from "../kube/kube-client.ts";
 import { isFault } from "../kube/kube-error.ts";
@@ -9,6 +10,9 @@ import type { ObjectKey } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { memberSelector, selectorText } from "../types/names.ts";
+import { kubectlContext } from "./kubectl/kubectl-context.ts";
+import { kubectlFlags, type ConnectionFlags } from "./kubectl/kubectl-flags.ts";
+import { KubectlProxy } from "./kubectl/kubectl-proxy.ts";
 import { PluginError } from "./plugin-error.ts";
 
 const PLUGIN = "kubectl-kvorum";
@@ -20,44 +24,44 @@ export interface Streams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** kubectl's flags that choose the API server and the namespace. */
-export interface ConnectionFlags {
-  readonly namespace?: string;
-  readonly context?: string;
-  readonly kubeconfig?: string;
-}
-
 export type OpenSession = () => Promise<Session>;
 export type MemberPod = NonNullable<(typeof podKind)["objects"]>;
 
 /** One run of the plugin: the API server, the namespace and the terminal. */
 export class Session {
+  readonly connection: Connection;
   readonly client: KubeClient;
   readonly namespace: string;
   readonly streams: Streams;
   /** The flags that make kubectl use the same API server. */
   readonly kubectlFlags: readonly string[];
 
-  private constructor(client: KubeClient, namespace: string, streams: Streams, kubectlFlags: readonly string[]) {
-    this.client = client;
-    this.namespace = namespace;
-    this.streams = streams;
-    this.kubectlFlags = kubectlFlags;
-  }
-
-  static async open({ namespace, context, kubeconfig }: ConnectionFlags, streams: Streams): Promise<Session> {
-    // The library takes a second to load, which `--help` does without.
-    const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
-    const connection = kubeconfigConnection({ ...(kubeconfig && { file: kubeconfig }), ...(context && { context }) });
-    const client = new KubeClient({
+  private constructor(connection: Connection, flags: ConnectionFlags, streams: Streams) {
+    this.connection = connection;
+    this.client = new KubeClient({
       connection,
       clock: systemClock,
       random: Math.random,
       userAgent: `${PLUGIN}/${OPERATOR_VERSION}`,
       fieldManager: PLUGIN,
     });
-    const flags = [...(kubeconfig ? [`--kubeconfig=${kubeconfig}`] : []), ...(context ? [`--context=${context}`] : [])];
-    return new Session(client, namespace || connection.namespace || "default", streams, flags);
+    this.namespace = flags.namespace || connection.namespace || "default";
+    this.streams = streams;
+    this.kubectlFlags = kubectlFlags(flags);
+  }
+
+  /** Connects through kubectl. Node has no Unix sockets on Windows, so there the plugin reads the kubeconfig itself. */
+  static async open(flags: ConnectionFlags, streams: Streams): Promise<Session> {
+    const context = process.platform === "win32" ? undefined : await kubectlContext(flags);
+    const connection = await (context
+      ? KubectlProxy.start(kubectlFlags(flags), context, streams.stderr)
+      : connectWithoutKubectl(flags));
+    return new Session(connection, flags, streams);
+  }
+
+  /** Whether another kubectl process may need the user for its login. */
+  get isLoginAttended(): boolean {
+    return this.connection instanceof KubectlProxy && this.connection.isLoginAttended;
   }
 
   key(name: string): ObjectKey {
@@ -95,5 +99,13 @@ export class Session {
 
   close(): void {
     this.client.close();
+    if (this.connection instanceof KubectlProxy) this.connection.close();
   }
+}
+
+async function connectWithoutKubectl({ kubeconfig, context, as, asGroup }: ConnectionFlags): Promise<Connection> {
+  if (as || asGroup) throw new PluginError("--as and --as-group need kubectl: put it on the PATH");
+  // The library takes a second to load.
+  const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
+  return kubeconfigConnection({ ...(kubeconfig && { file: kubeconfig }), ...(context && { context }) });
 }

@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from "node:child_process";
+import { kubectlInput } from "../kubectl/kubectl-proxy.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemberPod, Session } from "../session.ts";
 
@@ -28,7 +29,13 @@ export async function forwardPorts(session: Session, pods: readonly MemberPod[],
   };
   process.on("exit", stop);
   const running = pods.filter(({ metadata, status }) => status?.phase === "Running" && !metadata.deletionTimestamp);
-  const results = await Promise.allSettled(running.map((pod) => forward(session, pod, port, stops)));
+  const started: Promise<Forward>[] = [];
+  for (const pod of running) {
+    started.push(forward(session, pod, port, stops));
+    // Each kubectl logs in for itself, and the user can answer only one at a time.
+    if (session.isLoginAttended) await Promise.allSettled(started);
+  }
+  const results = await Promise.allSettled(started);
   return {
     open: results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])),
     failures: [
@@ -42,14 +49,17 @@ function forward(session: Session, pod: MemberPod, port: number, stops: (() => v
   const target = [`--namespace=${session.namespace}`, `pod/${pod.metadata.name}`, `:${String(port)}`];
   // In a process group of its own, it survives Ctrl-C until etcdctl has released its locks.
   const child = spawn("kubectl", [...session.kubectlFlags, "port-forward", "--address=127.0.0.1", ...target], {
-    stdio: ["ignore", "pipe", "pipe"],
+    stdio: [kubectlInput(), "pipe", "pipe"],
     detached: true,
   });
   stops.push(() => killGroup(child));
   const { promise, resolve, reject } = Promise.withResolvers<Forward>();
   const fail = (why: string): void => reject(new PluginError(`cannot forward a port to ${pod.metadata.name}: ${why}`));
-  const timer = setTimeout(() => fail("kubectl did not connect in time"), START_LIMIT_MS);
+  const { isLoginAttended } = session;
+  const timer = isLoginAttended ? undefined : setTimeout(() => fail("kubectl did not connect in time"), START_LIMIT_MS);
   let lastError = "";
+  const show = (data: Buffer): void => void session.streams.stderr.write(data);
+  if (isLoginAttended) child.stderr.on("data", show);
   child.stderr.on("data", (data: Buffer) => (lastError = data.toString().trim()));
   child.stdout.on("data", (data: Buffer) => {
     const local = /Forwarding from 127\.0\.0\.1:(\d+)/.exec(data.toString())?.[1];
@@ -57,7 +67,10 @@ function forward(session: Session, pod: MemberPod, port: number, stops: (() => v
   });
   child.once("error", (error) => reject(new PluginError(`cannot run kubectl (${error.message}): put it on the PATH`)));
   child.once("close", () => fail(lastError));
-  return promise.finally(() => clearTimeout(timer));
+  return promise.finally(() => {
+    clearTimeout(timer);
+    child.stderr.off("data", show);
+  });
 }
 
 /** `kubectl` may be a wrapper script, whose child would keep the port and the pipes open. */

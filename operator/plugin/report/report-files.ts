@@ -1,10 +1,8 @@
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
 import { OPERATOR_VERSION } from "../../config/version.ts";
 import {
   claimKind,
+  coreEventKind,
   disruptionBudgetKind,
-  eventKind,
   jobKind,
   networkPolicyKind,
   podKind,
@@ -13,9 +11,11 @@ import {
 } from "../../kube/kinds.ts";
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { backupKind, backupScheduleKind, backupStoreKind, restoreKind } from "../../kube/kvorum-kinds.ts";
-import type { ResourceKind } from "../../kube/resource-kind.ts";
+import { resourcePath, type ResourceKind } from "../../kube/resource-kind.ts";
+import { faultText, type StatusBody } from "../../kube/status-fault.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
+import { getText } from "../kubectl/get-text.ts";
 import { serialized } from "../output.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { clusterSummary, type StatusFacts } from "../status/cluster-summary.ts";
@@ -25,6 +25,7 @@ import { redactedLog, redactedObject, redactedText } from "./redact.ts";
 const LOG_LINES = 10_000;
 const LOG_BYTES_MAX = 64 * 2 ** 20;
 const LOG_LIMIT_MS = 60_000;
+const DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container";
 
 /** The kinds that carry the cluster's label. Secrets are never read. Nor are EtcdUsers, whose permissions name keys. */
 const LABELLED: readonly ResourceKind[] = [
@@ -47,7 +48,7 @@ export async function reportFiles(session: Session, facts: StatusFacts): Promise
   missing.push(...facts.scrapes.failures);
   session.note("reading the objects and events");
   await report.addObjects();
-  for (const pod of facts.pods) await report.addLogs(pod, [`--container=${MEMBER_CONTAINER}`]);
+  for (const pod of facts.pods) await report.addLogs(pod, MEMBER_CONTAINER);
   await report.addOperatorLogs();
   if (missing.length > 0) files.set("missing.txt", `${missing.join("\n")}\n`);
   for (const line of missing) session.note(`warning: ${line}`);
@@ -76,7 +77,7 @@ class Report {
       this.#add(backupStoreKind, () => true),
     ]);
     const names = new Set([this.#cluster, ...found.flat()].map(({ kind, metadata }) => `${kind}/${metadata.name}`));
-    await this.#add(eventKind, ({ regarding }) => names.has(`${regarding?.kind ?? ""}/${regarding?.name ?? ""}`));
+    await this.#add(coreEventKind, ({ involvedObject: about }) => names.has(`${about.kind ?? ""}/${about.name ?? ""}`));
   }
 
   /** The operator's entries about other clusters are left out, and so are those about users, which name keys. */
@@ -88,27 +89,38 @@ class Report {
       "stack" in entry;
     const selection = { labelSelector: `${LABELS.name}=kvorum-operator` };
     const found = await this.#attempt("the operator's pods", () => this.#session.client.list(podKind, selection));
-    for (const pod of found?.items ?? []) await this.addLogs(pod, [], isWanted);
+    for (const pod of found?.items ?? []) {
+      const container = pod.metadata.annotations?.[DEFAULT_CONTAINER] ?? pod.spec?.containers[0]?.name ?? "";
+      await this.addLogs(pod, container, isWanted);
+    }
   }
 
-  async addLogs(pod: MemberPod, flags: readonly string[], isWanted?: Parameters<typeof redactedLog>[1]): Promise<void> {
-    const { name, namespace = "" } = pod.metadata;
+  async addLogs(pod: MemberPod, container: string, isWanted?: Parameters<typeof redactedLog>[1]): Promise<void> {
+    const { name } = pod.metadata;
     this.#session.note(`reading the log of ${name}`);
-    const args = [
-      ...this.#session.kubectlFlags,
-      "logs",
-      `--namespace=${namespace}`,
-      name,
-      `--tail=${String(LOG_LINES)}`,
-    ];
     const hasRestarted = pod.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) === true;
     for (const isPrevious of hasRestarted ? [false, true] : [false]) {
       const path = `logs/${name}${isPrevious ? ".previous" : ""}.log`;
-      const all = [...args, ...flags, `--previous=${String(isPrevious)}`];
-      const options = { maxBuffer: LOG_BYTES_MAX, timeout: LOG_LIMIT_MS };
-      const result = await this.#attempt(path, () => promisify(execFile)("kubectl", all, options));
-      if (result) this.files.set(path, redactedLog(result.stdout, isWanted));
+      const log = await this.#attempt(path, () => this.#readLog(pod, container, isPrevious));
+      if (log !== undefined) this.files.set(path, redactedLog(log, isWanted));
     }
+  }
+
+  async #readLog(
+    { metadata: { name, namespace = "" } }: MemberPod,
+    container: string,
+    isPrevious: boolean,
+  ): Promise<string> {
+    const query = new URLSearchParams({
+      container,
+      previous: String(isPrevious),
+      tailLines: String(LOG_LINES),
+      limitBytes: String(LOG_BYTES_MAX),
+    });
+    const path = `${resourcePath(podKind, { namespace, name, subresource: "log" })}?${query.toString()}`;
+    const { status, text } = await getText(this.#session.connection, path, AbortSignal.timeout(LOG_LIMIT_MS));
+    if (status === 200) return text;
+    throw new Error(text.startsWith("{") ? faultText(status, JSON.parse(text) as StatusBody) : text.trim());
   }
 
   async #add<T extends KubeObject>(
@@ -127,8 +139,7 @@ class Report {
     try {
       return await read();
     } catch (error) {
-      const { message, stderr } = error as Error & { readonly stderr?: string };
-      this.missing.push(`cannot read ${what}: ${stderr?.trim() || message}`);
+      this.missing.push(`cannot read ${what}: ${(error as Error).message}`);
       return undefined;
     }
   }

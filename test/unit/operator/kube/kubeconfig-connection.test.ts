@@ -30,7 +30,7 @@ const context = (name: string, namespace?: string) => ({
   context: { cluster: "c", user: "u", ...(namespace !== undefined && { namespace }) },
 });
 
-/** A kubeconfig with one cluster and two contexts. */
+/** A kubeconfig with one cluster, two contexts, and a third that has no cluster. */
 function kubeconfig(cluster: object, user: object): string {
   const file = join(folder, "kubeconfig");
   const config = {
@@ -38,7 +38,7 @@ function kubeconfig(cluster: object, user: object): string {
     kind: "Config",
     clusters: [{ name: "c", cluster: { server: "https://127.0.0.1:1", ...cluster } }],
     users: [{ name: "u", user }],
-    contexts: [context("first", "team-a"), context("second")],
+    contexts: [context("first", "team-a"), context("second"), { name: "incomplete", context: { cluster: "" } }],
     "current-context": "first",
   };
   writeFileSync(file, stringify(config));

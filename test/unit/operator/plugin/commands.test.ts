@@ -1,9 +1,11 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
+import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
+import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import {
@@ -44,6 +46,8 @@ beforeEach(async () => {
   const contexts = [{ name: "here", context: { cluster: "c", namespace: "ns" } }];
   writeFileSync(kubeconfig, stringify({ clusters, contexts, "current-context": "here" }));
   vi.stubEnv("KUBECONFIG", kubeconfig);
+  // Without kubectl, the plugin reads the kubeconfig itself. test/conformance/kubectl covers the way through kubectl.
+  vi.stubEnv("PATH", tempFolder());
   vi.stubEnv("FORCE_COLOR", undefined);
   objects.create("stores", etcdBackupStore(BUCKET));
   create("clusters", etcdCluster({ storage: { size: "3Gi" }, service: { type: "NodePort" } }), HEALTHY);
@@ -267,4 +271,21 @@ test("renew annotates the named claims, and --cancel takes that back", async () 
   expect(requests()).toEqual([undefined, "true"]);
   await run("renew x --cancel");
   expect(requests()).toEqual([undefined, undefined]);
+});
+
+test("report has the events and the logs for a user who may read only the core API's events", async () => {
+  kube.fail(({ resource }) => (resource.startsWith("events.k8s.io") ? { kind: "status", code: 403 } : undefined));
+  kube.fail(({ subresource, query }) => {
+    const body = `{"msg":"the log of ${query.get("container")}"}\n`;
+    return subresource === "log" ? { kind: "status", code: 200, body } : undefined;
+  });
+  objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
+  for (const name of ["x", "y"]) {
+    const event = { metadata: { name }, involvedObject: { kind: "EtcdCluster", name }, message: `about ${name}` };
+    await fetch(`${kube.url}/api/v1/namespaces/ns/events`, { method: "POST", body: JSON.stringify(event) });
+  }
+  const file = join(tempFolder(), "report.tar.gz");
+  expect(await run(`report x --file ${file}`)).toMatchObject({ code: 0 });
+  const all = gunzipSync(readFileSync(file)).toString();
+  expect(all.match(/about [xy]|the log of \w+|cannot read/g)).toEqual(["about x", `the log of ${MEMBER_CONTAINER}`]);
 });

@@ -1,0 +1,24 @@
+import { AgentPool } from "../../kube/agent-pool.ts";
+import type { Connection } from "../../kube/connection.ts";
+import { openExchange, readBody } from "../../kube/http-exchange.ts";
+
+/** A response of the API server that is not decoded. */
+export interface TextResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Sends one GET, without retries. Only `signal` limits its time. */
+export async function getText(connection: Connection, path: string, signal: AbortSignal): Promise<TextResponse> {
+  const url = new URL(connection.server.replace(/\/$/, "") + path);
+  const credentials = await connection.credentials();
+  const agents = new AgentPool(url);
+  try {
+    const agent = agents.agentFor(credentials, "call");
+    const { headers } = credentials;
+    const response = await openExchange({ method: "GET", url, headers, body: undefined, agent, signal });
+    return { status: response.statusCode ?? 0, text: await readBody(response) };
+  } finally {
+    agents.close();
+  }
+}

@@ -1,0 +1,16 @@
+/** kubectl's flags that choose the API server, the identity and the namespace. */
+export interface ConnectionFlags {
+  readonly namespace?: string;
+  readonly context?: string;
+  readonly kubeconfig?: string;
+  readonly as?: string;
+  readonly asGroup?: readonly string[];
+}
+
+/** The arguments that make a kubectl process use the same API server and identity as the plugin. */
+export function kubectlFlags({ kubeconfig, context, as, asGroup = [] }: ConnectionFlags): readonly string[] {
+  const single = Object.entries({ kubeconfig, context, as }).flatMap(([name, value]) =>
+    value ? [`--${name}=${value}`] : [],
+  );
+  return [...single, ...asGroup.map((group) => `--as-group=${group}`)];
+}

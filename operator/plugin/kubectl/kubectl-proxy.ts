@@ -1,0 +1,131 @@
+import { spawn, type ChildProcessByStdio } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { Agent } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Readable } from "node:stream";
+import { isatty } from "node:tty";
+import type { Connection, Credentials } from "../../kube/connection.ts";
+import { KubeError } from "../../kube/kube-error.ts";
+import { PluginError } from "../plugin-error.ts";
+import { getText } from "./get-text.ts";
+import { killTree } from "./kill-tree.ts";
+import type { KubectlContext } from "./kubectl-context.ts";
+
+/** A socket's path has at most 104 bytes on macOS, and the plugin adds 26. */
+const FOLDER_BYTES_MAX = 70;
+/** A login that takes longer is probably waiting for the user. */
+const QUIET_LOGIN_MS = 5000;
+/** kubectl logs each failed request in this form. The response has the same text, and the plugin reports that. */
+const LOG_LINES = /^[EIW]\d{4} [\d:.]+ +\d+ \w+\.go:\d+\] .*\n/gm;
+
+/** The standard input for a kubectl process. kubectl lets a login helper read it only if it is a terminal. */
+export const kubectlInput = (): "inherit" | "ignore" => (isatty(0) ? "inherit" : "ignore");
+
+/**
+ * A connection through `kubectl proxy`, so that kubectl itself logs in, verifies the server and chooses the HTTP proxy.
+ * The proxy acts with the user's credentials, so it listens on a Unix socket in a folder that only the user can enter.
+ */
+export class KubectlProxy implements Connection {
+  readonly server: string = "http://kubectl-proxy";
+  readonly namespace: string | undefined;
+  readonly #folder: string;
+  readonly #agent: Agent;
+  readonly #child: ChildProcessByStdio<null, Readable, Readable>;
+  readonly #exited = new AbortController();
+  #isLoginAttended = false;
+
+  private constructor(flags: readonly string[], { server, namespace }: KubectlContext) {
+    this.namespace = namespace;
+    const parent = Buffer.byteLength(tmpdir()) > FOLDER_BYTES_MAX ? "/tmp" : tmpdir();
+    this.#folder = mkdtempSync(join(parent, "kubectl-kvorum-"));
+    const options = { keepAlive: true, socketPath: join(this.#folder, "api") };
+    this.#agent = new Agent(options);
+    // Other commands of kubectl read a server without a scheme as plain HTTP, but the proxy does not.
+    const scheme = server && !server.includes("://") ? [`--server=http://${server}`] : [];
+    const own = [`--unix-socket=${options.socketPath}`, "--disable-filter", "--append-server-path", ...scheme];
+    // It stays in the plugin's process group, because a login helper may open the controlling terminal.
+    this.#child = spawn("kubectl", ["proxy", ...flags, ...own], { stdio: [kubectlInput(), "pipe", "pipe"] });
+    this.#child.once("exit", () => this.#exited.abort());
+    process.on("exit", this.close);
+  }
+
+  /** Starts the proxy and logs in. A login helper's messages go to `stderr`. */
+  static async start(
+    flags: readonly string[],
+    context: KubectlContext,
+    stderr: NodeJS.WritableStream,
+  ): Promise<KubectlProxy> {
+    const proxy = new KubectlProxy(flags, context);
+    try {
+      await proxy.#listening(stderr);
+      await proxy.#logIn(stderr);
+      return proxy;
+    } catch (error) {
+      proxy.close();
+      throw error;
+    }
+  }
+
+  /** Whether the login printed something or took long. Another kubectl process may then need the user too. */
+  get isLoginAttended(): boolean {
+    return this.#isLoginAttended;
+  }
+
+  credentials(): Promise<Credentials> {
+    return this.#exited.signal.aborted
+      ? Promise.reject(new KubeError({ kind: "Cancelled" }, "kubectl proxy has exited: run the command again"))
+      : Promise.resolve({ headers: {}, tls: {}, agent: this.#agent });
+  }
+
+  /** Stops the proxy and removes its socket. */
+  readonly close = (): void => {
+    process.off("exit", this.close);
+    this.#agent.destroy();
+    killTree(this.#child);
+    this.#child.stdout.destroy();
+    this.#child.stderr.destroy();
+    rmSync(this.#folder, { recursive: true, force: true });
+  };
+
+  /** Until kubectl listens, its standard error is kept as the reason for a failure. Afterwards it is shown. */
+  async #listening(stderr: NodeJS.WritableStream): Promise<void> {
+    const child = this.#child;
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const fail = (why: string): void =>
+      reject(new PluginError(`kubectl cannot connect: ${why}. Check --context and --kubeconfig`));
+    const show = (text: string): void => {
+      const shown = text.replaceAll(LOG_LINES, "");
+      if (shown === "") return;
+      this.#isLoginAttended = true;
+      stderr.write(shown);
+    };
+    let printed = "";
+    const keep = (text: string): void => void (printed += text);
+    child.stderr.setEncoding("utf8").on("data", keep);
+    child.stdout.setEncoding("utf8").on("data", (text: string) => {
+      if (text.includes("Starting to serve")) return resolve();
+      // For a user without credentials, kubectl asks here for a name and a password.
+      if (isatty(0)) show(text);
+    });
+    child.once("error", ({ message }) => fail(message));
+    child.once("close", () => fail(printed.trim().replace(/^error: /, "") || "kubectl proxy has exited"));
+    await promise;
+    child.stderr.off("data", keep).on("data", show);
+    show(printed);
+  }
+
+  /** kubectl logs in at the first request. That request has no time limit, because it may wait for the user. */
+  async #logIn(stderr: NodeJS.WritableStream): Promise<void> {
+    const timer = setTimeout(() => {
+      if (!this.#isLoginAttended) stderr.write("waiting for kubectl to log in and reach the API server\n");
+      this.#isLoginAttended = true;
+    }, QUIET_LOGIN_MS);
+    const { status, text } = await getText(this, "/version", this.#exited.signal)
+      .catch((error: unknown) => ({ status: 500, text: `kubectl proxy failed (${(error as Error).message})` }))
+      .finally(() => clearTimeout(timer));
+    // The API server's errors are JSON, and the next request reports them. kubectl's own errors are plain text.
+    if (status === 500 && !text.startsWith("{"))
+      throw new PluginError(`kubectl cannot connect: ${text.trim()}. Check --context and --kubeconfig`);
+  }
+}
