@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { KubeObject, WantedObject } from "../kube/kube-object.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
 import { parseDuration } from "./flag-values.ts";
-import { follow, type Progress } from "./follow.ts";
+import { follow, reread, type Progress } from "./follow.ts";
 import { outputOption, serialized, withoutManagedFields, type OutputFormat } from "./output.ts";
 import { PluginError } from "./plugin-error.ts";
 import type { Session } from "./session.ts";
@@ -53,12 +53,19 @@ export async function makeChange(session: Session, flags: ChangeFlags, change: C
   if (loss !== undefined && !flags.yes) await confirm(session);
   const { stdout, stderr } = session.streams;
   const report = (line: string): void => void (flags.output ? stderr : stdout).write(`${line}\n`);
+  let request: { readonly kind: ResourceKind; readonly stored: KubeObject } | undefined;
   for (const { kind, object, patch } of writes) {
     const { name } = object.metadata;
-    await (patch ? session.client.mergePatch(kind, session.key(name), patch) : session.client.create(kind, object));
+    if (patch) await session.client.mergePatch(kind, session.key(name), patch);
+    else request = { kind, stored: await session.client.create(kind, object) };
     report(`${kind.kind.toLowerCase()}/${name} ${patch ? "patched" : "created"}`);
   }
-  if (flags.wait) report(await follow(session, progress, flags.timeout));
+  // The last object that was created is the request, so its deletion withdraws the change.
+  const poll = async (): Promise<Progress> => {
+    if (request) await reread(session, request.kind, request.stored);
+    return progress();
+  };
+  if (flags.wait) report(await follow(session, poll, flags.timeout));
   if (!flags.output) return;
   const found = writes.map(({ kind, object }) => session.client.get(kind, session.key(object.metadata.name)));
   print(session, await Promise.all(found), flags.output);

@@ -1,5 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isFault } from "../kube/kube-error.ts";
+import type { KubeObject } from "../kube/kube-object.ts";
+import { clusterKind } from "../kube/kvorum-kinds.ts";
+import type { ResourceKind } from "../kube/resource-kind.ts";
 import type { ClusterReason } from "../types/condition-reason.ts";
 import { findCondition } from "../types/condition.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
@@ -41,6 +44,32 @@ export async function follow(session: Session, poll: () => Promise<Progress>, ti
   }
 }
 
+/** Reads an object again. Throws if it has been deleted, even if another object now has its name. */
+export async function reread<T extends KubeObject>(
+  session: Session,
+  kind: ResourceKind<T>,
+  { metadata: { name, uid } }: KubeObject,
+): Promise<T> {
+  const object = await session.client.find(kind, session.key(name));
+  if (object !== undefined && object.metadata.uid === uid && object.metadata.deletionTimestamp === undefined)
+    return object;
+  throw new PluginError(
+    `${kind.kind} ${name} was deleted before the change had finished: run the command again if you still need it`,
+  );
+}
+
+/** Reads a cluster again while a change runs. Throws if the operator has stopped working on it. */
+export async function rereadCluster(session: Session, before: EtcdCluster): Promise<EtcdCluster> {
+  const cluster = await reread(session, clusterKind, before);
+  requireActive(cluster, " before the change can finish");
+  return cluster;
+}
+
+/** Ends the wait for a change that is no longer requested. `cause` says what happened to the request. */
+export function withdrawn({ metadata: { name } }: EtcdCluster, cause: string): Progress {
+  return { state: "Failed", message: `${cause}: "kubectl kvorum status ${name}" shows the cluster's state` };
+}
+
 /** The progress of a change to a cluster. `result` is set once the change has taken effect, and counts when the cluster is Ready. */
 export function clusterProgress(
   { metadata, status }: EtcdCluster,
@@ -58,7 +87,7 @@ export function clusterProgress(
 }
 
 /** Refuses a change that the operator would not begin. */
-export function requireActive({ metadata: { name }, spec }: EtcdCluster): void {
-  if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false first`);
-  if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up first`);
+export function requireActive({ metadata: { name }, spec }: EtcdCluster, when = " first"): void {
+  if (spec.paused) throw new PluginError(`${name} is paused: set spec.paused to false${when}`);
+  if (spec.replicas === 0) throw new PluginError(`${name} is hibernated: scale it up${when}`);
 }

@@ -16,6 +16,7 @@ import { addUndo } from "./commands/undo.ts";
 import { collect } from "./flag-values.ts";
 import type { ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { ChildFailed, PluginError } from "./plugin-error.ts";
+import { requireTextArguments } from "./require-text-arguments.ts";
 import { Session, type OpenSession, type Streams } from "./session.ts";
 
 const COMMANDS = [
@@ -53,6 +54,7 @@ export async function pluginMain(args: readonly string[], streams: Streams): Pro
   const open: OpenSession = async () => (session = await Session.open(program.opts<ConnectionFlags>(), streams));
   for (const add of COMMANDS) add(program, open);
   try {
+    requireTextArguments(args);
     await program.parseAsync(inCommanderForm(args), { from: "user" });
     return 0;
   } catch (error) {

@@ -44,6 +44,7 @@ export function isTemplateOutdated(
   return followsSize && Math.abs((quantityValue(actual.size) ?? 0) - (quantityValue(wanted.size) ?? 0)) >= 1;
 }
 
-function isRenewalRequested({ metadata }: ExistingClaim): boolean {
+/** Whether a claim has the annotation that asks for a new volume. */
+export function isRenewalRequested({ metadata }: ExistingClaim): boolean {
   return metadata?.annotations?.[ANNOTATIONS.renew] === "true";
 }

@@ -24,6 +24,9 @@ export function addEtcdctl(program: Command, open: OpenSession): void {
   accessCommand(program.command("etcdctl"))
     .description("run etcd's etcdctl against the cluster, through port-forwards")
     .usage("<cluster> [options] -- <args...>")
+    .showHelpAfterError(
+      "Put etcdctl's arguments after --, as in: kubectl kvorum etcdctl CLUSTER -- endpoint status -w table",
+    )
     .argument("<cluster>")
     .argument("<args...>", "etcdctl's arguments")
     .action(async (name: string, args: readonly string[], flags: AccessFlags) => {

@@ -1,10 +1,11 @@
 import type { Command } from "commander";
+import { covers } from "../../kube/covers.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { changeCommand, makeChange, type ChangeFlags } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
-import { clusterProgress, requireActive, type Progress } from "../follow.ts";
+import { clusterProgress, requireActive, rereadCluster, withdrawn, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
 
@@ -38,7 +39,7 @@ export function addRecover(program: Command, open: OpenSession): void {
       loss:
         `This rebuilds ${name} from one member, and deletes the other members' volumes after a backup to ${store}.\n` +
         `${description}.\nAcknowledged writes can be among them. Continue only if the other members cannot return.`,
-      progress: async () => recoveryProgress(cluster, await session.cluster(name)),
+      progress: async () => recoveryProgress(cluster, await rereadCluster(session, cluster), recovery),
     });
   });
 }
@@ -61,11 +62,13 @@ function survivorOf(
   throw new PluginError(`${wanted ?? "it"} is not a survivor: set --member to one of ${names}`);
 }
 
-function recoveryProgress(before: EtcdCluster, now: EtcdCluster): Progress {
+function recoveryProgress(before: EtcdCluster, now: EtcdCluster, recovery: object): Progress {
   const { name } = now.metadata;
-  const result =
-    now.status?.clusterID === before.status?.clusterID
-      ? `the quorum of ${name} has returned, so nothing was rebuilt`
-      : `${name} is recovered, with the cluster ID ${now.status?.clusterID ?? ""}`;
+  const isRebuilt = now.status?.clusterID !== before.status?.clusterID;
+  if (!isRebuilt && now.status?.quorumLostAt !== undefined && !covers(now.spec.recovery, recovery))
+    return withdrawn(now, "spec.recovery was removed, or replaced by another recovery");
+  const result = !isRebuilt
+    ? `the quorum of ${name} has returned, so nothing was rebuilt`
+    : `${name} is recovered, with the cluster ID ${now.status?.clusterID ?? ""}`;
   return clusterProgress(now, ["RecoveryBlocked"], now.status?.quorumLostAt === undefined ? result : undefined);
 }

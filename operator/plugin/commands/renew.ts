@@ -1,9 +1,10 @@
 import type { Command } from "commander";
 import { claimKind } from "../../kube/kinds.ts";
+import { isRenewalRequested } from "../../resources/volume-renewal.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS, LABELS } from "../../types/names.ts";
 import { changeCommand, makeChange, type ChangeFlags, type Write } from "../change.ts";
-import { clusterProgress, requireActive } from "../follow.ts";
+import { clusterProgress, requireActive, rereadCluster, withdrawn } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 
@@ -45,9 +46,13 @@ export function addRenew(program: Command, open: OpenSession): void {
         `This deletes ${names}, one at a time. Each member gets its data again from the others, so no write is lost.\n` +
         `Meanwhile ${name} has one member fewer${cluster.spec.replicas === 3 ? ", and tolerates no failure" : ""}.`,
       progress: async () => {
-        const isDone = (await claimsOf(session, cluster)).every(({ metadata }) => !former.has(metadata.uid));
-        const result = isDone ? `replaced ${names}` : undefined;
-        return clusterProgress(await session.cluster(name), ["RenewalBlocked"], result);
+        const now = await rereadCluster(session, cluster);
+        const left = (await claimsOf(session, cluster)).filter(({ metadata }) => former.has(metadata.uid));
+        const kept = left.filter((claim) => !isRenewalRequested(claim) && !claim.metadata.deletionTimestamp);
+        if (kept.length > 0)
+          return withdrawn(now, `the renewal of ${kept.map(({ metadata }) => metadata.name).join(", ")} was canceled`);
+        const result = left.length === 0 ? `replaced ${names}` : undefined;
+        return clusterProgress(now, ["RenewalBlocked"], result);
       },
     });
   });

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { changeCommand, makeChange, type ChangeFlags } from "../change.ts";
-import { clusterProgress, requireActive } from "../follow.ts";
+import { clusterProgress, requireActive, rereadCluster, withdrawn } from "../follow.ts";
 import type { OpenSession } from "../session.ts";
 
 /** `kubectl kvorum restart CLUSTER`. It writes what `kubectl rollout restart` writes, and the operator restarts the pods. */
@@ -17,19 +17,20 @@ export function addRestart(program: Command, open: OpenSession): void {
     requireActive(cluster);
     if (cluster.spec.replicas < 3) session.note(`warning: ${name} is briefly unavailable during each restart`);
     const object = await session.client.get(statefulSetKind, session.key(statefulSetName(name)));
-    const annotations = { [ANNOTATIONS.restartedAt]: new Date().toISOString() };
+    const requestedAt = new Date().toISOString();
+    const annotations = { [ANNOTATIONS.restartedAt]: requestedAt };
     Object.assign(object.spec?.template.metadata?.annotations ?? {}, annotations);
     const former = new Set((await session.pods(name)).map(({ metadata }) => metadata.uid));
     await makeChange(session, flags, {
       writes: [{ kind: statefulSetKind, object, patch: { spec: { template: { metadata: { annotations } } } } }],
       progress: async () => {
+        const now = await rereadCluster(session, cluster);
+        const set = await session.client.find(statefulSetKind, session.key(object.metadata.name));
         const isDone = (await session.pods(name)).every(({ metadata }) => !former.has(metadata.uid));
+        if (!isDone && set?.spec?.template.metadata?.annotations?.[ANNOTATIONS.restartedAt] !== requestedAt)
+          return withdrawn(now, "the restart was undone, or replaced by a later one");
         const result = isDone ? `all members of ${name} have restarted` : undefined;
-        return clusterProgress(
-          await session.cluster(name),
-          ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"],
-          result,
-        );
+        return clusterProgress(now, ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"], result);
       },
     });
   });

@@ -1,4 +1,5 @@
 import { Option, type Command } from "commander";
+import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/etcd-cluster.ts";
@@ -21,6 +22,9 @@ interface Flags extends ChangeFlags {
   readonly backup?: string;
   readonly to?: PointInTime;
   readonly store?: string;
+  readonly sourceNamespace?: string;
+  readonly sourceUid?: string;
+  readonly sourceClusterId?: string;
   readonly into?: string;
   readonly inPlace?: true;
   readonly size?: string;
@@ -42,6 +46,15 @@ export function addRestore(program: Command, open: OpenSession): void {
         .argParser((text) => parsePoint(text, Date.now()))
         .conflicts("backup"),
     )
+    .addOption(
+      new Option("--source-namespace <name>", "the namespace that the cluster had, if it is another one").conflicts(
+        "backup",
+      ),
+    )
+    .addOption(
+      new Option("--source-uid <uid>", "the cluster's UID, if several clusters have had its name").conflicts("backup"),
+    )
+    .option("--source-cluster-id <hex>", "with --to, the cluster ID, if the cluster has had several")
     .option("--into <name>", `the name of the new cluster (default: CLUSTER${SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
@@ -49,44 +62,63 @@ export function addRestore(program: Command, open: OpenSession): void {
 }
 
 async function restore(session: Session, name: string, flags: Flags): Promise<void> {
-  const cluster = flags.inPlace
-    ? await session.cluster(name)
-    : await session.client.find(clusterKind, session.key(name));
-  const replaced = flags.inPlace && cluster;
+  if (flags.sourceClusterId !== undefined && !flags.to)
+    throw new PluginError("--source-cluster-id chooses a part of the archive: add --to, or remove it");
+  const replaced = flags.inPlace && (await session.cluster(name));
   if (replaced) requireActive(replaced);
   const backup = await chooseBackup(session, name, flags);
   const { source, writes } = await sourceOf(session, name, flags, backup);
   const target = replaced
     ? { clusterName: name, inPlace: true }
-    : { clusterName: await newName(session, name, flags.into), template: restoreTemplate(cluster, backup, flags.size) };
+    : {
+        clusterName: await newName(session, name, flags.into),
+        template: restoreTemplate(await originalOf(session, name, flags), backup, flags.size),
+      };
   const metadata = session.key(timedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
   await makeChange(session, flags, {
     writes: [...writes, { kind: restoreKind, object }],
     ...(replaced && { loss: lossOf(replaced, flags.to ?? backup) }),
-    progress: async () => restoreProgress(await session.client.get(restoreKind, metadata)),
+    progress: async () => withFlagAdvice(restoreProgress(await session.client.get(restoreKind, metadata))),
   });
+}
+
+/** The cluster that was backed up, if it still exists and the user may read it. */
+async function originalOf(session: Session, name: string, flags: Flags): Promise<EtcdCluster | undefined> {
+  const { sourceNamespace: namespace = session.namespace, sourceUid } = flags;
+  const cluster = await session.client.find(clusterKind, { namespace, name }).catch((error: unknown) => {
+    if (namespace === session.namespace || !isFault(error, "Forbidden")) throw error;
+    session.note(`warning: you may not read ${namespace}/${name}, so the new cluster gets the default settings`);
+  });
+  return cluster && (sourceUid ?? cluster.metadata.uid) === cluster.metadata.uid ? cluster : undefined;
+}
+
+/** The operator names the objects' fields as the remedy, and this command sets those fields from its flags. */
+function withFlagAdvice({ state, message }: Progress): Progress {
+  const namesSource = state === "Failed" && /fromArchive|clusterUID|check namespace/.test(message);
+  const flags = "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
+  return { state, message: namesSource ? `${message}. ${flags}` : message };
 }
 
 /** A point in time is first rebuilt as an EtcdBackup, which the EtcdRestore waits for. */
 async function sourceOf(
   session: Session,
   cluster: string,
-  { to: fromArchive, store }: Flags,
+  { to, store, sourceNamespace: namespace, sourceUid: clusterUID, sourceClusterId: clusterID }: Flags,
   backup: EtcdBackup | undefined,
 ): Promise<{ readonly source: object; readonly writes: readonly Write[] }> {
-  if (backup && !fromArchive) return { source: { backupRef: { name: backup.metadata.name } }, writes: [] };
+  if (backup && !to) return { source: { backupRef: { name: backup.metadata.name } }, writes: [] };
   const storeRef = { name: await chooseStore(session, cluster, store) };
-  if (!fromArchive) return { source: { latest: { storeRef, clusterName: cluster } }, writes: [] };
+  if (!to) return { source: { latest: { storeRef, clusterName: cluster, namespace, clusterUID } }, writes: [] };
   const metadata = session.key(timedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
-  const spec = { clusterRef: { name: cluster }, storeRef, fromArchive };
+  const spec = { clusterRef: { name: cluster }, storeRef, fromArchive: { ...to, namespace, clusterUID, clusterID } };
   const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
   return { source: { backupRef: { name: metadata.name } }, writes: [{ kind: backupKind, object }] };
 }
 
 /** Undefined if the operator has to find the newest backup in a store. */
 async function chooseBackup(session: Session, cluster: string, flags: Flags): Promise<EtcdBackup | undefined> {
-  if (flags.store !== undefined) return undefined;
+  if ((flags.store ?? flags.sourceNamespace ?? flags.sourceUid) !== undefined) return undefined;
   const stored = (await session.list(backupKind)).filter(({ metadata, status }) => {
     return (status?.phase === "Completed" || status?.phase === "Verified") && !metadata.deletionTimestamp;
   });

@@ -2,6 +2,7 @@ import { Option, type Command } from "commander";
 import type { Client } from "../../../server/client/client.ts";
 import { accessCommand, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
+import { prefixRange } from "../members/key-pages.ts";
 import { bytesText, outputOption, printable, serialized, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, type PointInTime } from "../point-in-time.ts";
@@ -9,10 +10,14 @@ import type { OpenSession, Session } from "../session.ts";
 import { revisionAt } from "../undo/revision-at.ts";
 import { differences, GuardedWriter, type Difference, type Past } from "../undo/undo-prefix.ts";
 
+const FIRST_READ_LIMIT_MS = 60_000;
+
 interface Flags extends AccessFlags {
   readonly prefix: string;
   readonly to?: PointInTime;
   readonly from?: string;
+  readonly fromSecret?: string;
+  readonly fromAsRoot?: true;
   readonly overwrite?: true;
   readonly apply?: true;
   readonly output?: OutputFormat;
@@ -31,6 +36,8 @@ export function addUndo(program: Command, open: OpenSession): void {
     .addOption(
       new Option("--from <cluster>", "take the keys from this other cluster, such as a restored one").conflicts("to"),
     )
+    .option("--from-as-root", "read the cluster of --from as root (default with --as-root)")
+    .option("--from-secret <name>", "read the cluster of --from with the certificate in this Secret")
     .option("--overwrite", "also give changed keys their earlier values")
     .option("--apply", "write the keys; without it, only print the difference")
     .addOption(outputOption());
@@ -38,14 +45,13 @@ export function addUndo(program: Command, open: OpenSession): void {
 }
 
 async function undo(session: Session, name: string, flags: Flags): Promise<void> {
+  if (flags.from === undefined && (flags.fromAsRoot || flags.fromSecret !== undefined))
+    throw new PluginError("--from-as-root and --from-secret need --from: name the other cluster, or remove them");
   const cluster = await session.cluster(name);
   const revision = flags.from === undefined ? await revisionOf(session, name, flags.to) : 0;
   using cleanUp = new DisposableStack();
   const present = await etcdClient(session, cluster, flags, cleanUp);
-  const source = flags.from === undefined ? undefined : await session.cluster(flags.from);
-  const client = source
-    ? await etcdClient(session, source, { ...(flags.asRoot && { asRoot: true }) }, cleanUp)
-    : present;
+  const client = flags.from === undefined ? present : await sourceClient(session, flags.from, flags, cleanUp);
   const writer = new GuardedWriter(present);
   try {
     await compare(session, flags, { client, revision }, { present, writer });
@@ -57,6 +63,29 @@ async function undo(session: Session, name: string, flags: Flags): Promise<void>
       : (loginAdvice(cluster, flags) ?? `see "kubectl kvorum status ${name}"`);
     throw new PluginError(`${message}; ${advice}.${done}`, { cause: error });
   }
+}
+
+/**
+ * Connects to the cluster of `--from`. That cluster has its own CA, so the certificate of `--secret` is not valid there.
+ * A first read tells its refusals from those of the cluster that is written to.
+ */
+async function sourceClient(session: Session, name: string, flags: Flags, cleanUp: DisposableStack): Promise<Client> {
+  const { fromSecret: secret, fromAsRoot, asRoot, prefix } = flags;
+  const isRoot = fromAsRoot ?? (secret === undefined && asRoot);
+  const access = {
+    flagPrefix: "--from-",
+    ...(isRoot && { asRoot: true as const }),
+    ...(secret !== undefined && { secret }),
+  };
+  const source = await session.cluster(name);
+  const client = await etcdClient(session, source, access, cleanUp);
+  try {
+    await client.kv.range({ ...prefixRange(prefix), countOnly: true }, { timeoutMs: FIRST_READ_LIMIT_MS });
+  } catch (error) {
+    const advice = loginAdvice(source, access) ?? `see "kubectl kvorum status ${name}"`;
+    throw new PluginError(`cannot read ${name}: ${(error as Error).message}; ${advice}`, { cause: error });
+  }
+  return client;
 }
 
 async function revisionOf(session: Session, cluster: string, to: PointInTime | undefined): Promise<number> {

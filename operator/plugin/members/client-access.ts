@@ -12,6 +12,8 @@ export interface AccessFlags {
   readonly member?: string;
   readonly asRoot?: true;
   readonly secret?: string;
+  /** What precedes `as-root` and `secret` in the names of the flags, if it is not `--`. */
+  readonly flagPrefix?: string;
 }
 
 /** A client certificate and the CA, as PEM. */
@@ -55,10 +57,16 @@ export async function clientAccess(session: Session, cluster: EtcdCluster, flags
 }
 
 /** What to add to an error that authentication may have caused. */
-export function loginAdvice({ status }: EtcdCluster, { asRoot }: AccessFlags): string | undefined {
-  return status?.auth?.enabled === true && !asRoot
-    ? "authentication is on: if the request was denied, pass --as-root, or --secret with an EtcdUser's Secret"
-    : undefined;
+export function loginAdvice(
+  { metadata: { name }, status }: EtcdCluster,
+  { asRoot, secret, flagPrefix = "--" }: AccessFlags,
+): string | undefined {
+  if (status?.auth?.enabled !== true || asRoot) return undefined;
+  const remedy =
+    secret === undefined
+      ? `pass ${flagPrefix}as-root, or ${flagPrefix}secret with an EtcdUser's Secret`
+      : `give the EtcdUser of the Secret ${secret} that permission, or pass ${flagPrefix}as-root instead of ${flagPrefix}secret`;
+  return `${name} has authentication on: if the request was denied, ${remedy}`;
 }
 
 /** A pod that is not ready is used only if it is named, or if no pod is ready. */
@@ -80,15 +88,16 @@ function chosenPods(
 async function certificateOf(
   session: Session,
   { metadata, status }: EtcdCluster,
-  { asRoot, secret }: AccessFlags,
+  { asRoot, secret, flagPrefix = "--" }: AccessFlags,
 ): Promise<Certificate | undefined> {
-  if (asRoot && secret !== undefined) throw new PluginError("pass --as-root or --secret, not both");
+  if (asRoot && secret !== undefined)
+    throw new PluginError(`pass ${flagPrefix}as-root or ${flagPrefix}secret, not both`);
   if ((status?.tls?.mode ?? "Disabled") === "Disabled") return undefined;
   const name = secret ?? certificateSecretName(metadata.name, asRoot ? "Operator" : "Connection");
   const data = (await session.client.find(secretKind, session.key(name)))?.data ?? {};
   const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((file) => Buffer.from(data[file] ?? "", "base64"));
   if (ca?.length && cert?.length && key?.length) return { ca, cert, key };
   throw new PluginError(
-    `there is no Secret ${name} with ca.crt, tls.crt and tls.key: name another with --secret, or pass --as-root`,
+    `there is no Secret ${name} with ca.crt, tls.crt and tls.key: name another with ${flagPrefix}secret, or pass ${flagPrefix}as-root`,
   );
 }

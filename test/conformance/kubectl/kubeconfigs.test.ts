@@ -150,7 +150,7 @@ const CONNECTING = [
 test.each(CONNECTING)("the plugin connects as kubectl does with %s", async (_title, identity, prepare) => {
   const { flags = [], env } = prepare();
   const theirs = await finished(start([...GET, ...flags], env));
-  const requests = [expect.stringMatching(`^${identity} /.*/namespaces/ns/`)];
+  const requests = [expect.stringMatching(`^${String(identity)} /.*/namespaces/ns/`)];
   expect(theirs).toMatchObject({ code: 0, requests });
   expect(await finished(start([...PLUGIN, ...flags], env))).toEqual({
     code: 0,
@@ -210,6 +210,8 @@ test("a login helper reads the terminal, for the plugin's requests and for each 
   ]);
 });
 
+const running = () => spawnSync("ps", ["-A", "-ww", "-o", "args="], { encoding: "utf8" }).stdout;
+
 test.each(["an exit", "SIGTERM during a login"])(
   "after %s, no process and no socket is left, even if kubectl is a wrapper script",
   async (end) => {
@@ -218,8 +220,16 @@ test.each(["an exit", "SIGTERM during a login"])(
     const child = start(PLUGIN);
     child.stderr.once("data", () => child.kill("SIGTERM"));
     expect((await finished(child)).code).toBe(end === "an exit" ? 0 : 143);
-    const running = () => spawnSync("ps", ["-A", "-ww", "-o", "args="], { encoding: "utf8" }).stdout;
     await expect.poll(running).not.toContain(folder);
     expect(readdirSync(join(folder, "tmp")).filter((name) => name.startsWith("kubectl-kvorum-"))).toEqual([]);
   },
 );
+
+test.each([
+  ["refuses a key that is not UTF-8", "\\200", "argument 5 is not UTF-8"],
+  ["accepts a typed U+FFFD", "\\357\\277\\275", "there is no EtcdCluster y"],
+])("the plugin %s", async (_title, bytes, message) => {
+  kubeconfig();
+  const { stderr } = await finished(start(["sh", "-c", `kubectl kvorum etcdctl y -- del "$(printf '/b/${bytes}')"`]));
+  expect(stderr).toContain(message);
+});

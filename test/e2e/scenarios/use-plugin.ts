@@ -71,7 +71,17 @@ async function inspectReport(test, folder) {
     isComplete,
     `the report has the logs, metrics and events: ${paths.map((path) => path.split("/").slice(1).join("/")).join(" ")}`,
   );
+  await reportAsViewer(test, join(folder, "viewer.tar.gz"));
   test.check(!/hidden-|PRIVATE KEY|LS0tLS1|kind: Secret/.test(all), "it has no key name, value or Secret");
+}
+
+async function reportAsViewer(test, file) {
+  await test.kubectl("create", "rolebinding", "viewer", "--clusterrole=view", "--user=viewer");
+  await test.kubectl("create", "role", "clusters", "--verb=get", "--resource=etcdclusters");
+  await test.kubectl("create", "rolebinding", "clusters", "--role=clusters", "--user=viewer");
+  await succeeds(test, ["report", "x", "--as=viewer", "--file", file], /^wrote /);
+  const paths = execFileSync("tar", ["-tzf", file], { encoding: "utf8" });
+  test.check(/events\.yaml/.test(paths) && /x-0\.log/.test(paths), "a user with the role view gets events and logs");
 }
 
 export const changeWithPlugin: Scenario = {
@@ -93,6 +103,7 @@ export const changeWithPlugin: Scenario = {
     const valueIn = async (name) => (await root(test, name, "get", "k", "--print-value-only")).stdout.trim();
     await succeeds(test, ["restore", "x"], /x-restored is restored/);
     test.check((await valueIn("x-restored")) === "backed up", "the new cluster has the backup's data");
+    await undoFromAnother(test);
     await test.kubectl("delete", "etcdcluster", "x-restored");
 
     for (const ordinal of [0, 1]) await test.kubectl("delete", "pvc", `data-x-${ordinal}`, "--wait=false");
@@ -111,3 +122,23 @@ export const changeWithPlugin: Scenario = {
     test.check((await valueIn("x")) === "backed up", "the cluster has the backup's data");
   },
 };
+
+/** An EtcdUser of `x` copies a key from `x-restored`, which has another CA and other users. */
+async function undoFromAnother(test) {
+  if (test.isPlain) return;
+  await root(test, "x-restored", "put", "/shop/a", "lost");
+  const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
+  for (const [user, name] of [
+    ["shop", "x"],
+    ["shop-past", "x-restored"],
+  ]) {
+    await test.applyKvorum("EtcdUser", user, { clusterRef: { name }, permissions });
+    await test.kubectl("wait", `etcduser/${user}`, "--for=condition=Ready", "--timeout=60s");
+  }
+  const undo = ["undo", "x", "--prefix=/shop/", "--from=x-restored", "--secret=shop"];
+  const { code, stderr, text } = await plugin(test, undo);
+  const remedy = /cannot read x-restored: .*pass --from-as-root, or --from-secret/;
+  test.check(code === 1 && remedy.test(stderr), `undo names the cluster that refuses, and its flags${text}`);
+  await succeeds(test, [...undo, "--from-as-root"], /^\+ \/shop\/a /);
+  await succeeds(test, [...undo, "--from-secret=shop-past", "--apply"], /Wrote 1 keys/);
+}

@@ -8,6 +8,7 @@ import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import { isLetIn } from "../../../support/network-policy.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -104,6 +105,13 @@ describe("kubectl's conventions", () => {
       });
     },
   );
+
+  test("etcdctl's own flags before -- are refused, with the remedy", async () => {
+    expect(await run("etcdctl x endpoint status -w table")).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/unknown option '-w'\nPut etcdctl's arguments after --/),
+    });
+  });
 
   test("an unknown cluster or context is an error that lists the known ones", async () => {
     expect((await run("status y")).stderr).toBe("error: there is no EtcdCluster y in the namespace ns: it has x\n");
@@ -219,6 +227,24 @@ describe("restore", () => {
     });
   });
 
+  test("it names the source's namespace and UID, and takes nothing from a local cluster of that name", async () => {
+    backedUp("local", "2026-01-01T00:00:00Z");
+    const flags = "x --source-namespace shop --source-uid u1";
+    const source = { namespace: "shop", clusterUID: "u1" };
+    expect(await specOf(flags)).toEqual({
+      clusterName: "x-restored",
+      source: { latest: { storeRef: { name: "s" }, clusterName: "x", ...source } },
+      template: {},
+    });
+    const { items } = parse((await run(`restore ${flags} --source-cluster-id c2 --to 7 --dry-run`)).stdout);
+    expect(items[0].spec.fromArchive).toEqual({ revision: 7, clusterID: "c2", ...source });
+  });
+
+  test("a failure whose remedy is a field also names the flag", async () => {
+    finishes("EtcdRestore", "restores", { phase: "Failed", message: "set fromArchive.clusterUID" });
+    expect((await run("restore x --to 7")).stderr).toContain("--source-uid");
+  });
+
   test.each([
     ["", 0],
     ["\n", 0],
@@ -288,4 +314,76 @@ test("report has the events and the logs for a user who may read only the core A
   expect(await run(`report x --file ${file}`)).toMatchObject({ code: 0 });
   const all = gunzipSync(readFileSync(file)).toString();
   expect(all.match(/about [xy]|the log of \w+|cannot read/g)).toEqual(["about x", `the log of ${MEMBER_CONTAINER}`]);
+});
+
+const imported = (flags) => run(`import y --endpoints https://a:1 ${flags} --dry-run`);
+
+describe("import", () => {
+  test.each([
+    ["--size 1Gi", [true, false, false]],
+    ["--client-namespaces web", [true, true, false]],
+    ["--client-namespaces web --client-namespaces jobs", [true, true, true]],
+    ["--client-namespaces *", [true, true, true]],
+  ])("with %s, the pods of ns, web and jobs are admitted: %j", async (flags, admitted) => {
+    const { stdout, stderr } = await imported(flags);
+    const { clients: from = [{ podSelector: {} }] } = parse(stdout).items[1].spec.template.access ?? {};
+    const policy = { metadata: { namespace: "ns" }, spec: { ingress: [{ from, ports: [{ port: 2379 }] }] } };
+    expect(["ns", "web", "jobs"].map((namespace) => isLetIn(policy, { namespace, labels: {} }, 2379))).toEqual(
+      admitted,
+    );
+    expect(stderr.includes("will admit only pods in ns")).toBe(!admitted[1]);
+  });
+
+  test.each([
+    ["--source-server-name 0.0.0.0", { tlsServerName: "0.0.0.0" }],
+    ["--source-skip-verify", { insecureSkipTLSVerify: true }],
+    ["--endpoints https://b:1", { endpoints: ["https://a:1", "https://b:1"] }],
+  ])("%s reaches the backup", async (flags, fields) => {
+    const { items } = parse((await imported(flags)).stdout);
+    expect(items[0].spec.external).toEqual({ endpoints: ["https://a:1"], ...fields });
+  });
+});
+
+const onlyOf = (resource) => objects.list(resource)[0].metadata.name;
+const deletes = (resource) => () => objects.delete(resource, onlyOf(resource));
+const changes = (spec) => () => objects.patch("clusters", "x", { spec });
+const restartsAt = (time) => () => {
+  const annotations = { "kubectl.kubernetes.io/restartedAt": time };
+  objects.patch("statefulSets", "x", { spec: { template: { metadata: { annotations } } } });
+};
+const cancels = () => objects.patch("claims", "data-x-0", { metadata: { annotations: { "kvorum.io/renew": null } } });
+const recreates = (resource, object) => () => {
+  objects.delete(resource, object.metadata.name);
+  objects.create(resource, object);
+};
+
+describe("a command stops waiting when its change is withdrawn or replaced", () => {
+  test.each([
+    ["renew x", "the renewal of data-x-0 was canceled", cancels],
+    ["renew x", "x is hibernated", changes({ replicas: 0 })],
+    ["renew x", "EtcdCluster x was deleted", recreates("clusters", etcdCluster({}))],
+    ["restart x", "the restart was undone", restartsAt(null)],
+    ["restart x", "replaced by a later one", restartsAt("2030-01-01T00:00:00Z")],
+    ["restart x", "x is paused", changes({ paused: true })],
+    ["recover x", "spec.recovery was removed", changes({ recovery: null })],
+    ["recover x", "replaced by another recovery", changes({ recovery: { attempt: 2 } })],
+    ["backup x --name b", "EtcdBackup b was deleted", recreates("backups", etcdBackup({}, "b"))],
+    ["restore x", "was deleted", deletes("restores")],
+    ["import y --endpoints a:1", "was deleted", deletes("restores")],
+  ])("%s: %s", async (line, message, withdraw) => {
+    const labels = { ...memberSelector("x"), "kvorum.io/cluster-uid": objects.get("clusters", "x").metadata.uid };
+    objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name: "data-x-0", labels } });
+    objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels } });
+    objects.create("statefulSets", { kind: "StatefulSet", metadata: { name: "x" }, spec: { template: {} } });
+    const conditions = [{ type: "RecoveryPossible", status: "True", message: "x-0 has revision 9, term 2" }];
+    objects.setStatus("clusters", "x", { quorumLostAt: "2026-01-01T00:00:00Z", conditions });
+    // The first read after the command's writes finds the change withdrawn.
+    let isWithdrawn = false;
+    kube.fail(({ verb }) => {
+      if (isWithdrawn || writes().length === 0 || !["get", "list"].includes(verb)) return;
+      isWithdrawn = true;
+      withdraw();
+    });
+    expect(await run(`${line} -y --timeout 1ms`)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
+  });
 });
