@@ -139,9 +139,21 @@ spec:
                             - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
                       description: A Secret with the CA in ca.crt, a client certificate in tls.crt and tls.key, or both. The Secret needs the label kvorum.io/external-etcd=true.
+                    tlsServerName:
+                      type: string
+                      description: The DNS name or IP address that the etcd's certificate must have. Defaults to each endpoint's host.
+                      maxLength: 253
+                      pattern: ^[A-Za-z0-9:][-A-Za-z0-9.:]*$
+                    insecureSkipTLSVerify:
+                      type: boolean
+                      description: If true, accepts any certificate from the etcd, such as one that it made with --auto-tls. Whatever responds at the endpoints then gets the password.
                   x-kubernetes-validations:
                     - rule: self.endpoints.all(e, e.startsWith('https:')) || (!has(self.tlsSecretRef) && self.endpoints.all(e, e.startsWith('http:')))
                       message: external.endpoints must all begin with https://, or, without tlsSecretRef, all with http://
+                    - rule: "!(has(self.tlsServerName) || (has(self.insecureSkipTLSVerify) && self.insecureSkipTLSVerify)) || self.endpoints.all(e, e.startsWith('https:'))"
+                      message: "tlsServerName and insecureSkipTLSVerify apply only to TLS: use endpoints that begin with https://"
+                    - rule: "!(has(self.tlsServerName) && (has(self.insecureSkipTLSVerify) && self.insecureSkipTLSVerify))"
+                      message: "insecureSkipTLSVerify would ignore tlsServerName: set only one of them"
                 storeRef:
                   type: object
                   required:

@@ -1,4 +1,4 @@
-import { currentRevision, isLoginRefusal } from "../etcd/external-etcd.ts";
+import { currentRevision, isCertificateRefusal, isLoginRefusal } from "../etcd/external-etcd.ts";
 import type { ClientTls, UserLogin } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/archive-schema.ts";
 import { placeOfSnapshotKey } from "../types/backup-layout.ts";
@@ -84,6 +84,11 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
 /** Another attempt with the same credentials would be refused too. */
 function ofExternal(error: unknown): unknown {
   const { code, message } = jobErrorOf(error);
+  if (code === "NoHealthyMember" && isCertificateRefusal(message)) {
+    const fields =
+      "tlsSecretRef with the etcd's CA, tlsServerName with a name in its certificate, or insecureSkipTLSVerify";
+    return new JobError("CertificateRefused", `${message}: spec.external needs ${fields}`);
+  }
   if (code !== "NoHealthyMember" || !isLoginRefusal(message)) return error;
   const remedy = "spec.external needs the password or the certificate of a user with the role root";
   return new JobError("LoginRefused", `${message.replaceAll("; take the backup again", "")}: ${remedy}`);

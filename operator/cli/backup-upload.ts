@@ -9,6 +9,8 @@ type Given = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "user"> 
   readonly endpoint: string;
   readonly peerPort: string;
   readonly tlsFolder?: string;
+  readonly tlsServerName?: string;
+  readonly insecureSkipTlsVerify?: true;
   readonly passwordFile?: string;
   readonly userFile?: string;
 };
@@ -33,6 +35,8 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option("--alone", "take the snapshot even if the member has no quorum")
     .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
+    .option("--tls-server-name <name>", "name that the members' certificates must have (default: the endpoint's host)")
+    .option("--insecure-skip-tls-verify", "accept any certificate from the members")
     .option("--external", "the endpoints belong to an etcd that the operator does not run")
     .option("--password-file <file>", "file with the password for a login")
     .option("--user-file <file>", "file with the user's name (default: root)")
@@ -40,7 +44,7 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .action(async (flags: Given) => {
       const endpoints = flags.endpoint.split(",").filter((endpoint) => endpoint !== "");
       const { backupUpload } = await import("../backup/backup-upload-command.ts");
-      const tls = flags.tlsFolder === undefined ? undefined : filesIn(flags.tlsFolder, flags.external === true);
+      const tls = tlsOf(flags);
       const user = loginOf(flags);
       await runWork(backupUpload, { ...flags, endpoints, peerPort: Number(flags.peerPort), tls, user }, terminal);
     });
@@ -51,6 +55,15 @@ const read = (file: string): string => readFileSync(file, "utf8").replace(/\r?\n
 function loginOf({ passwordFile, userFile = "" }: Given): BackupUploadFlags["user"] {
   if (passwordFile === undefined) return undefined;
   return { name: existsSync(userFile) ? read(userFile) : "root", password: read(passwordFile) };
+}
+
+function tlsOf({ tlsFolder, tlsServerName, insecureSkipTlsVerify, external }: Given): BackupUploadFlags["tls"] {
+  if ((tlsFolder ?? tlsServerName ?? insecureSkipTlsVerify) === undefined) return undefined;
+  return {
+    ...(tlsFolder !== undefined && filesIn(tlsFolder, external === true)),
+    ...(tlsServerName !== undefined && { serverName: tlsServerName }),
+    ...(insecureSkipTlsVerify && { isVerified: false }),
+  };
 }
 
 /** An external etcd may need only a CA, or only a certificate. */

@@ -6,7 +6,8 @@ const TLS = "external-tls";
 const USER = "external-user";
 
 /** Adds the Secrets of an external etcd to a Job's pod, and returns the flags that name them. */
-export function withExternal(access: StoreAccess, { tlsSecretRef, userSecretRef, passwordKey }: External): StoreAccess {
+export function withExternal(access: StoreAccess, external: External): StoreAccess {
+  const { tlsSecretRef, tlsServerName, insecureSkipTLSVerify, userSecretRef, passwordKey } = external;
   const tls = { name: TLS, kind: "Secret", keys: ["ca.crt", "tls.crt", "tls.key"] } as const;
   const user = { name: USER, kind: "Secret", keys: [...new Set(["username", passwordKey])] } as const;
   const passwordFlags = [
@@ -19,9 +20,13 @@ export function withExternal(access: StoreAccess, { tlsSecretRef, userSecretRef,
       : []),
     ...(userSecretRef ? [storeFiles({ ...user, objectName: userSecretRef.name }, passwordFlags)] : []),
   ];
+  const verification = [
+    ...(tlsServerName === undefined ? [] : [`--tls-server-name=${tlsServerName}`]),
+    ...(insecureSkipTLSVerify === true ? ["--insecure-skip-tls-verify"] : []),
+  ];
   return {
     ...access,
-    args: [...access.args, "--external", ...mounts.flatMap(({ args }) => args)],
+    args: [...access.args, "--external", ...verification, ...mounts.flatMap(({ args }) => args)],
     volumes: [...access.volumes, ...mounts.map(({ volume }) => volume)],
     volumeMounts: [...access.volumeMounts, ...mounts.map(({ mount }) => mount)],
   };

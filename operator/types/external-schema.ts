@@ -6,6 +6,8 @@ export const ENDPOINT_PATTERN = String.raw`^https?://([A-Za-z0-9]([-A-Za-z0-9.]*
 
 const LABEL_RULE = "The Secret needs the label kvorum.io/external-etcd=true.";
 
+const SKIPS_VERIFICATION = "(has(self.insecureSkipTLSVerify) && self.insecureSkipTLSVerify)";
+
 /** How to reach an etcd that the operator does not run. */
 export const EXTERNAL_PROPERTIES = {
   endpoints: {
@@ -39,11 +41,31 @@ export const EXTERNAL = {
     tlsSecretRef: referenceTo(
       `A Secret with the CA in ca.crt, a client certificate in tls.crt and tls.key, or both. ${LABEL_RULE}`,
     ),
+    tlsServerName: {
+      type: "string",
+      description:
+        "The DNS name or IP address that the etcd's certificate must have. Defaults to each endpoint's host.",
+      maxLength: 253,
+      pattern: "^[A-Za-z0-9:][-A-Za-z0-9.:]*$",
+    },
+    insecureSkipTLSVerify: {
+      type: "boolean",
+      description:
+        "If true, accepts any certificate from the etcd, such as one that it made with --auto-tls. Whatever responds at the endpoints then gets the password.",
+    },
   },
   "x-kubernetes-validations": [
     {
       rule: "self.endpoints.all(e, e.startsWith('https:')) || (!has(self.tlsSecretRef) && self.endpoints.all(e, e.startsWith('http:')))",
       message: "external.endpoints must all begin with https://, or, without tlsSecretRef, all with http://",
+    },
+    {
+      rule: `!(has(self.tlsServerName) || ${SKIPS_VERIFICATION}) || self.endpoints.all(e, e.startsWith('https:'))`,
+      message: "tlsServerName and insecureSkipTLSVerify apply only to TLS: use endpoints that begin with https://",
+    },
+    {
+      rule: `!(has(self.tlsServerName) && ${SKIPS_VERIFICATION})`,
+      message: "insecureSkipTLSVerify would ignore tlsServerName: set only one of them",
     },
   ],
 } as const satisfies Schema;

@@ -32,6 +32,8 @@ const JOB_ERRORS = {
   MemberFailed: "NeedsPerson",
   /** An external etcd refuses the credentials. */
   LoginRefused: "NeedsPerson",
+  /** An external etcd's certificate cannot be verified. */
+  CertificateRefused: "NeedsPerson",
   /** The Job has moved no data for a long time. */
   Stalled: "MayPass",
   InvalidArguments: "NeedsPerson",

@@ -36,7 +36,7 @@ import { otherTools } from "./scenarios/other-tools.ts";
 import { ownNamespaces } from "./scenarios/own-namespaces.ts";
 import { pause } from "./scenarios/pause.ts";
 import { pointInTime } from "./scenarios/point-in-time.ts";
-import { importEtcd, importOverTls } from "./scenarios/import-etcd.ts";
+import { importEtcd, importOverAutoTls, importOverTls } from "./scenarios/import-etcd.ts";
 import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
 import { takeovers } from "./scenarios/take-over-etcd.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
@@ -119,6 +119,7 @@ export const ALL: readonly Scenario[] = [
   rehearseRestores,
   importEtcd,
   importOverTls,
+  importOverAutoTls,
   ...takeovers,
   otherTools,
   shrinkBehindService,

@@ -242,6 +242,16 @@ const BACKUPS: readonly InvalidRow[] = [
     backup({ external: { endpoints: ["http://a:1"], tlsSecretRef: { name: "t" } } }),
     "must all begin with https://",
   ),
+  row(
+    "a server name for a plain etcd",
+    backup({ external: { endpoints: ["http://a:1"], tlsServerName: "b" } }),
+    "apply only to TLS",
+  ),
+  row(
+    "a server name that would not be verified",
+    backup({ external: { endpoints: ["https://a:1"], tlsServerName: "b", insecureSkipTLSVerify: true } }),
+    "set only one of them",
+  ),
   row("a delta backup", backup({ type: "Delta" }), 'unknown field "spec.type"'),
 ];
 

@@ -95,6 +95,11 @@ export const VALID: readonly (readonly [title: string, manifest: Manifest])[] = 
   ...[0, 1, 2, 3, 4, 5, 6, 7].map(
     (replicas) => [`${String(replicas)} replicas`, cluster({ replicas }, `size-${String(replicas)}`)] as const,
   ),
+  [
+    "an etcd with another name",
+    backup({ external: { endpoints: ["https://a:1"], tlsServerName: "0.0.0.0" } }, "named"),
+  ],
+  ["an unverified etcd", backup({ external: { endpoints: ["https://a:1"], insecureSkipTLSVerify: true } }, "any")],
   ["an empty spec", cluster({}, "empty")],
   ["a name of 52 characters", cluster({}, "x".repeat(52))],
   ["every field of a cluster", cluster(WHOLE_CLUSTER, "whole")],

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
+import type { AccessPeer } from "../../types/access-schema.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/etcd-backup.ts";
 import { CLUSTER_NAME_MAX } from "../../types/etcd-cluster.ts";
 import { ENDPOINT_PATTERN } from "../../types/external-schema.ts";
@@ -14,10 +15,14 @@ import { backupProgress } from "./backup.ts";
 import { RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
 
 const SOURCE_SUFFIX = "-source";
+const TLS_FLAGS = "This command sets those fields with --tls-secret, --source-server-name and --source-skip-verify";
 
 interface Flags extends ChangeFlags {
   readonly endpoints: readonly string[];
   readonly tlsSecret?: string;
+  readonly sourceServerName?: string;
+  readonly sourceSkipVerify?: true;
+  readonly clientNamespaces?: readonly string[];
   readonly userSecret?: string;
   readonly passwordKey?: string;
   readonly store?: string;
@@ -37,10 +42,21 @@ export function addImport(program: Command, open: OpenSession): void {
       parseEndpoints,
     )
     .option("--tls-secret <name>", "a Secret with ca.crt, or tls.crt and tls.key, or all three")
+    .option("--source-server-name <name>", "the name in the etcd's certificate, if it is not the endpoints' host")
+    .addOption(
+      new Option("--source-skip-verify", "accept any certificate from the etcd, such as one of --auto-tls").conflicts(
+        "sourceServerName",
+      ),
+    )
     .option("--user-secret <name>", "a Secret with the password of root")
     .option("--password-key <key>", "the key of the password in that Secret (default: password)")
     .option("--store <name>", "the EtcdBackupStore that keeps the snapshot (default: the only one)")
     .option("--size <quantity>", "the volume size of the new cluster")
+    .option(
+      "--client-namespaces <names>",
+      "the other namespaces whose pods may connect to the new cluster, comma-separated, or '*' for all",
+      parseNamespaces,
+    )
     .addOption(
       new Option(
         "--tls-mode <mode>",
@@ -51,29 +67,63 @@ export function addImport(program: Command, open: OpenSession): void {
 }
 
 /** As etcdctl does, it takes an endpoint without a scheme for a plain one. */
-function parseEndpoints(text: string): readonly string[] {
+function parseEndpoints(text: string, earlier: readonly string[] = []): readonly string[] {
   const endpoints = text.split(",").map((each) => (each.includes("://") ? each.trim() : `http://${each.trim()}`));
-  if (endpoints.every((each) => new RegExp(ENDPOINT_PATTERN).test(each))) return endpoints;
+  if (endpoints.every((each) => new RegExp(ENDPOINT_PATTERN).test(each))) return [...earlier, ...endpoints];
   throw new InvalidArgumentError("Use URLs with a port, such as http://etcd.shop.svc:2379.");
+}
+
+function parseNamespaces(text: string, earlier: readonly string[] = []): readonly string[] {
+  const names = text.split(",").map((each) => each.trim());
+  if (names.every((each) => /^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$/.test(each))) return [...earlier, ...names];
+  throw new InvalidArgumentError("Use the names of namespaces, such as web,jobs, or '*'.");
+}
+
+/** `spec.access.clients` replaces the default, so the list also names the cluster's own namespace. */
+function clientsIn(namespaces: readonly string[]): readonly AccessPeer[] {
+  if (namespaces.includes("*")) return [{ namespaceSelector: {} }];
+  const matchExpressions = [
+    { key: "kubernetes.io/metadata.name", operator: "In", values: [...new Set(namespaces)] },
+  ] as const;
+  return [{ podSelector: {} }, { namespaceSelector: { matchExpressions } }];
+}
+
+function externalOf(flags: Flags): object {
+  const { endpoints, tlsSecret, sourceServerName, sourceSkipVerify, userSecret, passwordKey } = flags;
+  if (
+    (tlsSecret ?? sourceServerName ?? sourceSkipVerify) !== undefined &&
+    endpoints.some((url) => url.startsWith("http:"))
+  )
+    throw new PluginError(
+      "the flags for the etcd's TLS need secure endpoints: begin each of --endpoints with https://",
+    );
+  return {
+    endpoints,
+    ...(tlsSecret !== undefined && { tlsSecretRef: { name: tlsSecret } }),
+    tlsServerName: sourceServerName,
+    insecureSkipTLSVerify: sourceSkipVerify,
+    ...(userSecret !== undefined && { userSecretRef: { name: userSecret }, passwordKey }),
+  };
 }
 
 async function importCluster(session: Session, name: string, flags: Flags): Promise<void> {
   if (await session.client.find(clusterKind, session.key(name)))
     throw new PluginError(`the EtcdCluster ${name} exists, and an import creates a new cluster: choose another name`);
-  const { endpoints, tlsSecret, userSecret, passwordKey } = flags;
+  const { endpoints, clientNamespaces } = flags;
   const source = name.slice(0, CLUSTER_NAME_MAX - SOURCE_SUFFIX.length) + SOURCE_SUFFIX;
-  const external = {
-    endpoints,
-    ...(tlsSecret !== undefined && { tlsSecretRef: { name: tlsSecret } }),
-    ...(userSecret !== undefined && { userSecretRef: { name: userSecret }, passwordKey }),
-  };
+  const external = externalOf(flags);
   const storeRef = { name: await chooseStore(session, source, flags.store) };
   const [backup, restore] = [
     session.key(timedName(source, BACKUP_NAME_MAX)),
     session.key(timedName(name, RESTORE_NAME_MAX)),
   ];
   const mode = flags.tlsMode ?? (endpoints.some((url) => url.startsWith("http:")) ? "Optional" : "Required");
-  const template = { ...restoreTemplate(undefined, undefined, flags.size), tls: { mode } };
+  const access = clientNamespaces && { clients: clientsIn(clientNamespaces) };
+  const template = { ...restoreTemplate(undefined, undefined, flags.size), tls: { mode }, access };
+  if (!access)
+    session.note(
+      `warning: ${name} will admit only pods in ${session.namespace}. For clients in other namespaces, pass --client-namespaces, or set spec.access.clients afterwards.`,
+    );
   const objects = [
     { kind: backupKind, metadata: backup, spec: { clusterRef: { name: source }, storeRef, external } },
     {
@@ -90,6 +140,8 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
     progress: async (): Promise<Progress> => {
       const taken = await session.client.get(backupKind, backup);
       const ofBackup = backupProgress(taken);
+      if (ofBackup.state === "Failed" && ofBackup.message.includes("tlsServerName"))
+        return { state: "Failed", message: `${ofBackup.message}. ${TLS_FLAGS}` };
       if (ofBackup.state !== "Done") return ofBackup;
       const ofRestore = restoreProgress(await session.client.get(restoreKind, restore));
       return ofRestore.state === "Done"

@@ -1,8 +1,12 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { backupUpload } from "../../../operator/backup/backup-upload-command.ts";
-import { startEtcd } from "../../support/etcd-binaries.ts";
+import { withExternal } from "../../../operator/resources/external-access.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { etcdBinary, startEtcd, startServer } from "../../support/etcd-binaries.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 test("a backup of etcd logs in, names a refused login, and reports the writes that it lacks", async () => {
@@ -43,4 +47,29 @@ test("a backup of etcd logs in, names a refused login, and reports the writes th
   expect(await upload("quiet", root)).toMatchObject({ ok: true, revision: 2, sourceRevision: 2 });
   const write = (line) => line.startsWith("storing") && etcd.etcdctl("--user=root:secret", "put", "b", "2");
   expect(await upload("busy", root, write)).toMatchObject({ ok: true, revision: 2, sourceRevision: 3 });
+});
+
+test("a backup of an etcd with --auto-tls needs its certificate and a name in it, or no verification", async () => {
+  const [folder, store] = [tempFolder(), tempFolder()];
+  const [port] = await freePorts(1);
+  // This adds a TLS port to the plain URL in $4. The certificate names only the address on which etcd listens.
+  const etcd = `exec "$0" "$@" --auto-tls "--listen-client-urls=$4,https://127.0.0.1:${port}"`;
+  await startServer(["sh", "-c", etcd, etcdBinary("etcd")], join(folder, "data"));
+  copyFileSync(join(folder, "data/fixtures/client/cert.pem"), join(folder, "ca.crt"));
+  const upload = (backup, external, ...flags) => {
+    const { args } = withExternal({ args: [], volumes: [], volumeMounts: [] }, { passwordKey: "p", ...external });
+    const place = [`--store=file://${store}`, `--key=ns/x/external/${backup}/snapshot.db`, `--backup=${backup}`];
+    const source = ["--cluster-uid=external", `--endpoint=https://localhost:${port}`, `--work-folder=${folder}`];
+    const program = join(repositoryRoot, "dist/bin/kvorum-operator");
+    const { stdout } = spawnSync(program, ["backup-upload", ...place, ...source, ...args, ...flags], {
+      encoding: "utf8",
+    });
+    return JSON.parse(stdout.trim().split("\n").at(-1));
+  };
+  const refusal = { code: "CertificateRefused", retryable: false, message: expect.stringContaining("tlsServerName") };
+  expect(upload("unknown-ca", {}).error).toMatchObject(refusal);
+  expect(upload("other-name", {}, `--tls-folder=${folder}`).error).toMatchObject(refusal);
+  const taken = { ok: true, revision: 1, sourceRevision: 1 };
+  expect(upload("named", { tlsServerName: "127.0.0.1" }, `--tls-folder=${folder}`)).toMatchObject(taken);
+  expect(upload("unverified", { insecureSkipTLSVerify: true })).toMatchObject(taken);
 });

@@ -19,6 +19,15 @@ export async function followRunbook(
 ): Promise<string> {
   const commands = RUNBOOK_COMMANDS.get(link);
   if (commands === undefined) throw new Error(`there are no commands at ${link}`);
+  return runCommands(test, commands, variables);
+}
+
+/** Runs shell commands from the manual in the scenario's namespace, and returns what they print. */
+export async function runCommands(
+  test: TestCase,
+  commands: string,
+  variables: Readonly<Record<string, string>> = {},
+): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-runbook-"));
   // A program and not a shell function, so that `kill $!` ends a port-forward.
   const kubectl = `#!/bin/sh\nexec "${kubectlPath}" --namespace=${test.namespace} "$@"\n`;

@@ -2,13 +2,15 @@ import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TestAuthority } from "../../support/certificates.ts";
+import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import { plugin } from "../harness/plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { LOGIN, podAddresses, rootClient, startSourceEtcd, TLS_PORT } from "../harness/source-etcd.ts";
+import { TLS_PORT } from "../harness/source-chart.ts";
+import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
 
 export const importEtcd: Scenario = {
   id: "import",
-  title: "kubectl kvorum import copies a real etcd that has a password",
+  title: "kubectl kvorum import copies a default release of Bitnami's shape, as the manual says",
   needsS3: true,
   run: async (test) => {
     using cleanUp = new DisposableStack();
@@ -22,21 +24,21 @@ export const importEtcd: Scenario = {
       refused.code === 1 && /role root/.test(refused.stderr),
       `without a password it is refused${refused.text}`,
     );
-    const imported = await plugin(test, [
-      "import",
-      "x",
-      ...flags,
-      "--user-secret=etcd",
-      `--password-key=${LOGIN.passwordKey}`,
-    ]);
+    const command = manualBlock(test, "kubectl kvorum import")
+      .trim()
+      .split(/[\s\\]+/)
+      .slice(2);
+    const imported = await plugin(test, [...command, "--size=1Gi"]);
     test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
-    const addresses = await podAddresses(test, "kvorum.io/cluster=x,kvorum.io/serving=true");
+    const addresses = await podAddresses(test, "kvorum.io/cluster=main,kvorum.io/serving=true");
     const copy = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
     const [[was], [is]] = [(await source.kv.range({ key })).kvs, (await copy.kv.range({ key })).kvs];
     test.check(
       is.modRevision === was.modRevision && is.lease === ID,
       "a plain client logs in as before, and finds the key with its lease",
     );
+    await uninstallSourceEtcd(test);
+    await checkApplications(test);
   },
 };
 
@@ -60,7 +62,7 @@ export const importOverTls: Scenario = {
   run: async (test) => {
     using cleanUp = new DisposableStack();
     await applyCertificates(test);
-    const addresses = await startSourceEtcd(test, 1, { release: "3.5", tlsSecret: "server" });
+    const addresses = await startSourceEtcd(test, 1, { release: "3.5", tls: "secret" });
     const source = cleanUp.adopt(rootClient(...addresses), (client) => client.close());
     await source.kv.put({ key: Buffer.from("/shop/a"), value: Buffer.from("from 3.5") });
     const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi"];
@@ -70,5 +72,23 @@ export const importOverTls: Scenario = {
     test.check(mode.trim() === "Required", "the new cluster requires TLS");
     const read = await plugin(test, ["etcdctl", "x", "--as-root", "--", "get", "/shop/a"]);
     test.check(/from 3\.5/.test(read.stdout), `it has the key${read.text}`);
+  },
+};
+
+export const importOverAutoTls: Scenario = {
+  id: "import-auto-tls",
+  title: "kubectl kvorum import copies an etcd whose self-signed certificate names only 0.0.0.0",
+  needsS3: true,
+  run: async (test) => {
+    await startSourceEtcd(test, 1, { tls: "auto" });
+    const login = [`--user-secret=${LOGIN.userSecretRef.name}`, `--password-key=${LOGIN.passwordKey}`];
+    const flags = [`--endpoints=https://etcd:${TLS_PORT}`, "--size=1Gi", ...login];
+    const refused = await plugin(test, ["import", "never", ...flags]);
+    test.check(
+      refused.code === 1 && /--source-skip-verify/.test(refused.stderr),
+      `the certificate is refused, with the remedy${refused.text}`,
+    );
+    const imported = await plugin(test, ["import", "x", ...flags, "--source-skip-verify"]);
+    test.check(imported.code === 0 && /was not written to/.test(imported.stdout), `it imports${imported.text}`);
   },
 };

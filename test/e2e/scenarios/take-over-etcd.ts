@@ -1,7 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { parse } from "yaml";
 import { waitUntil } from "../../support/wait-until.ts";
+import { runCommands } from "../harness/follow-runbook.ts";
+import { checkApplications, manualBlock } from "../harness/move-in-manual.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { LOGIN, podAddresses, rootClient, startSourceEtcd } from "../harness/source-etcd.ts";
+import { LOGIN, podAddresses, rootClient, startSourceEtcd, uninstallSourceEtcd } from "../harness/source-etcd.ts";
 import { AppendingClient, readAppended } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 import { RevisionWatcher } from "../observer/revision-watcher.ts";
@@ -93,8 +96,8 @@ async function memberNames({ clients }) {
     .join(" ");
 }
 
-async function join(test, application, size, release) {
-  const addresses = await startSourceEtcd(test, size, { release });
+async function join(test, application, size, source) {
+  const addresses = await startSourceEtcd(test, size, source);
   await application.moveTo(addresses);
   await application.start();
   const takeOver = { endpoints: ["http://etcd:2379"], ...LOGIN };
@@ -114,7 +117,7 @@ const finishing = (id, release): Scenario => ({
   title: `four members take over three of etcd ${release}, with authentication on and under writes`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 3, release);
+    await join(test, application, 3, { release });
     await reaches(test, "Holding");
     test.check((await status(test)).leader.startsWith("x-"), "it holds, and one of its members leads");
     const refusal = await test.refusal(
@@ -128,7 +131,7 @@ const finishing = (id, release): Scenario => ({
     await application.moveTo(await ours(test));
     await goOn(test, "Finish");
     await reaches(test, "Finishing");
-    await test.kubectl("delete", "statefulset/etcd", "service/etcd", "service/etcd-headless", "secret/etcd");
+    await uninstallSourceEtcd(test);
     await reaches(test, "Finished");
     await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
     test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only its own members are left");
@@ -141,7 +144,7 @@ const givingBack = (id, release): Scenario => ({
   title: `a takeover gives back to etcd ${release} when told to, and before a foreground deletion`,
   run: async (test) => {
     await using application = new Application();
-    await join(test, application, 1, release);
+    await join(test, application, 1, { release, tokens: "simple" });
     await reaches(test, "Holding");
     await goOn(test, "GiveBack");
     await reaches(test, "GivenBack");
@@ -157,7 +160,32 @@ const givingBack = (id, release): Scenario => ({
   },
 });
 
+const byTheManual: Scenario = {
+  id: "takeover-manual",
+  title: "the manual's takeover of a default release of Bitnami's shape needs no helm upgrade, and loses no write",
+  run: async (test) => {
+    await using application = new Application();
+    await application.moveTo(await startSourceEtcd(test, 1));
+    await application.start();
+    const cluster = parse(manualBlock(test, "takeOver:"));
+    await test.apply({
+      ...cluster,
+      spec: { ...cluster.spec, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } },
+    });
+    await runCommands(test, manualBlock(test, "=Holding"));
+    await application.moveTo(await podAddresses(test, "kvorum.io/cluster=main"));
+    await runCommands(test, manualBlock(test, '"Finish"'));
+    await uninstallSourceEtcd(test);
+    await runCommands(test, manualBlock(test, "=Finished"));
+    await test.kubectl("wait", "etcdcluster/main", "--for=condition=Ready", "--timeout=110s");
+    test.check((await memberNames(application)) === "main-0 main-1 main-2", "only its own members are left");
+    await application.judge(test);
+    await checkApplications(test);
+  },
+};
+
 export const takeovers = [
+  byTheManual,
   finishing("takeover", "3.6"),
   givingBack("takeover-back", "3.6"),
   finishing("takeover-35", "3.5"),

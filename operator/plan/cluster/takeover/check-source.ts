@@ -47,7 +47,9 @@ function memberRefusal({ cluster }: Observation, member: Member): string | undef
 function versionRefusal({ release }: TakeOver, running: readonly Running[]): string | undefined {
   for (const { etcdVersion } of running) {
     if (!isAtLeast(etcdVersion, OLDEST_ETCD))
-      return `it runs etcd ${etcdVersion}: upgrade it to ${OLDEST_ETCD} or newer, or ${IMPORT}`;
+      return isAtLeast(etcdVersion, "3.5")
+        ? `it runs etcd ${etcdVersion}, and a takeover needs ${OLDEST_ETCD} or newer: ${IMPORT}`
+        : `it runs etcd ${etcdVersion}: upgrade it to 3.5, and then ${IMPORT}`;
     if (isAtLeast(etcdVersion, "3.8")) return `it runs etcd ${etcdVersion}, which is newer than the members can be`;
   }
   const needed = running.every(({ etcdVersion }) => isAtLeast(etcdVersion, "3.7")) ? "v3.7" : "v3.6";

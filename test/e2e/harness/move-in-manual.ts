@@ -1,0 +1,58 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { kubectlWithInput, loadProgram } from "../../../tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { isLetIn } from "../../support/network-policy.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { ROOT } from "./source-chart.ts";
+
+const PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
+
+/** The manual's code block that has this text, with the scenario's namespaces in place of `shop` and `web`. */
+export function manualBlock(test, text) {
+  const blocks = Array.from(PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
+    block.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
+  );
+  const found = blocks.find((block) => block.includes(text));
+  if (found === undefined) throw new Error(`move-in.md has no code block with "${text}"`);
+  return found.replaceAll(/\bshop\b/g, test.namespace).replaceAll(/\bweb\b/g, `${test.namespace}-web`);
+}
+
+/**
+ * Checks that the applications work at the cluster `main` without the Helm release: one in the cluster's namespace, which
+ * takes its password from the manual's copy of the Secret, and one in another namespace.
+ */
+export async function checkApplications(test) {
+  const web = `${test.namespace}-web`;
+  await using cleanUp = new AsyncDisposableStack();
+  await test.kubectl("create", "namespace", web);
+  cleanUp.defer(async () => void (await test.kubectl("delete", "namespace", web)));
+  const secretKeyRef = { name: "etcd-root", key: "etcd-root-password" };
+  const own = await put(test, test.namespace, { valueFrom: { secretKeyRef } });
+  test.check(own === "OK", `an application logs in with the copy of the password: ${own}`);
+  const other = await put(test, web, { value: ROOT.password });
+  test.check(other === "OK", `an application in another namespace writes: ${other}`);
+  // The throwaway Kubernetes enforces no NetworkPolicy, so the test evaluates the stored one.
+  const policy = JSON.parse(await test.kubectl("get", "networkpolicy", "main-kvorum", "-o=json"));
+  const admitted = [test.namespace, web, "other"].map((namespace) => isLetIn(policy, { namespace, labels: {} }, 2379));
+  test.check(String(admitted) === "true,true,false", "the NetworkPolicy admits both of their namespaces, and no third");
+}
+
+async function put(test, namespace, password) {
+  const container = {
+    name: "etcdctl",
+    image: await loadProgram("etcdctl"),
+    imagePullPolicy: "Never",
+    args: [`--endpoints=http://main-client.${test.namespace}.svc:2379`, "--user=root:$(PASSWORD)", "put", "k", "v"],
+    env: [{ name: "PASSWORD", ...password }],
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+  };
+  const securityContext = { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } };
+  const spec = { restartPolicy: "OnFailure", securityContext, containers: [container] };
+  const place = `--namespace=${namespace}`;
+  await waitUntil("the namespace admits pods", () => test.kubectl(place, "get", "serviceaccount", "default"));
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "application" }, spec };
+  await kubectlWithInput(JSON.stringify(pod), place, "create", "-f", "-");
+  await test.kubectl(place, "wait", "pod/application", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=90s");
+  return (await test.kubectl(place, "logs", "application")).trim();
+}

@@ -1,0 +1,109 @@
+import { generateKeyPairSync } from "node:crypto";
+
+export const ROOT = { name: "root", password: "a secret" };
+/** A second client port, for the scenarios with TLS. */
+export const TLS_PORT = 2389;
+
+const labels = {
+  "app.kubernetes.io/name": "etcd",
+  "app.kubernetes.io/instance": "etcd",
+  "app.kubernetes.io/component": "etcd",
+};
+const ports = [
+  { name: "client", port: 2379 },
+  { name: "peer", port: 2380 },
+  { name: "tls", port: TLS_PORT },
+];
+const object = (apiVersion, kind, name, rest) => ({ apiVersion, kind, metadata: { name, labels }, ...rest });
+
+/**
+ * The objects of a release `etcd` in the shape of Bitnami's chart 12.0.20 with its defaults: the same names, labels, Secrets,
+ * volumes, advertised URLs, JWTs, NetworkPolicy and PodDisruptionBudget. The pods run plain etcd, without Bitnami's scripts.
+ */
+export function sourceChart(source) {
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const selector = { matchLabels: labels };
+  const claim = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  return [
+    object("v1", "Secret", "etcd", { stringData: { "etcd-root-password": ROOT.password } }),
+    object("v1", "Secret", "etcd-jwt-token", {
+      stringData: { "jwt-token.pem": privateKey.export({ type: "pkcs1", format: "pem" }) },
+    }),
+    object("v1", "Service", "etcd", { spec: { selector: labels, ports } }),
+    object("v1", "Service", "etcd-headless", {
+      spec: { selector: labels, ports, clusterIP: "None", publishNotReadyAddresses: true },
+    }),
+    object("networking.k8s.io/v1", "NetworkPolicy", "etcd", {
+      spec: {
+        podSelector: selector,
+        policyTypes: ["Ingress", "Egress"],
+        ingress: [{ ports: ports.map(({ port }) => ({ port })) }],
+        egress: [{}],
+      },
+    }),
+    object("policy/v1", "PodDisruptionBudget", "etcd", { spec: { selector, maxUnavailable: 1 } }),
+    object("apps/v1", "StatefulSet", "etcd", {
+      spec: {
+        replicas: source.replicas,
+        serviceName: "etcd-headless",
+        podManagementPolicy: "Parallel",
+        selector,
+        template: { metadata: { labels }, spec: podOf(source) },
+        volumeClaimTemplates: [{ metadata: { name: "data" }, spec: claim }],
+      },
+    }),
+  ];
+}
+
+function podOf(source) {
+  const container = {
+    name: "etcd",
+    image: source.image,
+    imagePullPolicy: "Never",
+    args: flagsOf(source),
+    env: [{ name: "POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } }],
+    readinessProbe: { httpGet: { path: "/readyz", port: 2379 }, periodSeconds: 1 },
+    volumeMounts: ["data", "tls", "jwt"].map((name) => ({ name, mountPath: `/${name}` })),
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+  };
+  return {
+    securityContext: { runAsNonRoot: true, runAsUser: 1001, fsGroup: 1001, seccompProfile: { type: "RuntimeDefault" } },
+    containers: [container],
+    volumes: [
+      { name: "tls", secret: { secretName: "server", optional: true } },
+      { name: "jwt", secret: { secretName: "etcd-jwt-token" } },
+    ],
+  };
+}
+
+/** `secret` serves the certificate in the Secret `server`, and requires one from each client. */
+const TLS_FLAGS = {
+  none: [],
+  auto: ["--auto-tls"],
+  secret: [
+    "--cert-file=/tls/tls.crt",
+    "--key-file=/tls/tls.key",
+    "--trusted-ca-file=/tls/ca.crt",
+    "--client-cert-auth",
+  ],
+};
+
+function flagsOf({ namespace, replicas, release, tls, tokens }) {
+  const url = (pod, port) => `http://${pod}.etcd-headless.${namespace}.svc.cluster.local:${port}`;
+  const pods = Array.from({ length: replicas }, (_, ordinal) => `etcd-${ordinal}`);
+  return [
+    "--name=$(POD)",
+    "--data-dir=/data/etcd",
+    `--listen-client-urls=http://0.0.0.0:2379${tls === "none" ? "" : `,https://0.0.0.0:${TLS_PORT}`}`,
+    ...TLS_FLAGS[tls],
+    "--listen-peer-urls=http://0.0.0.0:2380",
+    `--advertise-client-urls=${url("$(POD)", 2379)},http://etcd.${namespace}.svc.cluster.local:2379`,
+    `--initial-advertise-peer-urls=${url("$(POD)", 2380)}`,
+    `--initial-cluster=${pods.map((pod) => `${pod}=${url(pod, 2380)}`).join(",")}`,
+    "--initial-cluster-token=etcd-cluster-k8s",
+    `--auth-token=${tokens === "jwt" ? "jwt,priv-key=/jwt/jwt-token.pem,sign-method=RS256,ttl=10m" : tokens}`,
+    // A new member then has to start from a snapshot.
+    "--snapshot-count=20",
+    `--${release === "3.5" ? "experimental-" : ""}snapshot-catchup-entries=10`,
+  ];
+}
