@@ -32,10 +32,8 @@ export async function writeAs<T extends ResponseMessage>(
   asker: Asker,
   command: Command,
 ): Promise<T> {
-  if (!node.quotaAllows(requestOf(command))) {
-    node.raiseNoSpace();
-    throw new DomainError("no-space");
-  }
+  const checking = node.checkQuota(requestOf(command));
+  if (checking) await checking;
   const { fault, response } = await node.propose(command, caller, asker);
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");

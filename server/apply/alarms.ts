@@ -31,6 +31,10 @@ export class Alarms {
     return false;
   }
 
+  isRaisedBy(memberId: NodeId, type: AlarmType): boolean {
+    return this.#raised.has(nameOf(alarmOf(memberId, type)));
+  }
+
   /** Whether it was not raised before. */
   raise(alarm: AlarmMember): boolean {
     const isNew = !this.#raised.has(nameOf(alarm));

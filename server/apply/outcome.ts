@@ -85,7 +85,7 @@ export type Fact =
   /** Tokens that the user got before are not valid any more. */
   | { readonly kind: "logins-ended"; readonly username: string }
   /** A write went through, but this member's database is beyond its quota: raise NOSPACE. */
-  | { readonly kind: "quota-exceeded"; readonly dbSize: number }
+  | { readonly kind: "quota-exceeded"; readonly costBytes: number; readonly isCurrent: boolean }
   | MembershipFact;
 
 /** What became of one entry of the log. */

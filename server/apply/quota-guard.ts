@@ -1,19 +1,24 @@
-import type { Quota } from "./quota.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import type { Mvcc } from "../mvcc/mvcc.ts";
 import { isWorkedOut, type Applied, type Applying, type Guard } from "./applier.ts";
+import type { Fact } from "./outcome.ts";
+import { quotaCost, type Quota } from "./quota.ts";
 
 /**
- * Notices that the database has outgrown its quota. The write is applied all the same, because the others apply
- * it and sizes differ between members; its answer is an error, and the fact leads to an alarm that all obey.
+ * Reports a write that does not fit in the quota. The write is applied all the same, because the other members apply it
+ * and sizes differ between members. Its client gets an error, unless a running compaction may still free enough space.
  */
-export function quotaGuard(quota: Quota): Guard {
+export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
   return (next) => (operation, context) => {
-    const { dbSize } = quota;
-    return quota.hasRoomFor(operation) ? next(operation, context) : exceeding(next(operation, context), dbSize);
+    const costBytes = quotaCost(operation);
+    if (quota.fits(costBytes)) return next(operation, context);
+    // An entry for which a client of this member is waiting was proposed just now, so the member has caught up.
+    const isCurrent = context.isWaiting && mvcc.compactionJobs.length === 0;
+    return exceeding(next(operation, context), { kind: "quota-exceeded", costBytes, isCurrent });
   };
 }
 
-function* exceeding(applying: Applying, dbSize: number): Fetching<Applied> {
+function* exceeding(applying: Applying, fact: Fact & { readonly kind: "quota-exceeded" }): Fetching<Applied> {
   const applied = isWorkedOut(applying) ? applying : yield* applying;
-  return { ...applied, fault: "no-space", facts: [...applied.facts, { kind: "quota-exceeded", dbSize }] };
+  return { ...applied, ...(fact.isCurrent && { fault: "no-space" }), facts: [...applied.facts, fact] };
 }

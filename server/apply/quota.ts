@@ -27,15 +27,10 @@ export class Quota {
     this.#quotaBytes = quotaBytes;
   }
 
-  get dbSize(): number {
-    return this.#sizes.dbSize;
-  }
-
-  hasRoomFor(operation: Operation): boolean {
-    if (this.#memory.isFull) return quotaCost(operation) === 0;
-    if (this.#quotaBytes <= 0) return true;
-    const cost = quotaCost(operation);
-    return cost === 0 || this.#sizes.dbSize + cost < this.#quotaBytes;
+  /** Whether an operation with this `quotaCost` fits. */
+  fits(costBytes: number): boolean {
+    if (costBytes === 0) return true;
+    return !this.#memory.isFull && (this.#quotaBytes <= 0 || this.#sizes.dbSize + costBytes < this.#quotaBytes);
   }
 }
 

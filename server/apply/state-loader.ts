@@ -1,4 +1,5 @@
 import type { Index, Revision, Term } from "../base/ids.ts";
+import { atOnce, type Slices } from "../base/slices.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { KEY_PREFIX, META, PRIVATE_ROWS, splitBucketKey } from "../backend/buckets.ts";
 import type { AnyBucket } from "../backend/buckets.ts";
@@ -38,6 +39,9 @@ export interface LoadTargets {
   readonly indexMemory: IndexMemory;
 }
 
+/** Each packing visits the whole index, so a store that keeps outgrowing the memory gets only this many. */
+const MAX_EARLY_PACKINGS = 8;
+
 /** `writtenDbSize`: what the store's own row says of its size; 0 without one. */
 type OnFinish = (recovered: RecoveredState, writtenDbSize: number) => void;
 
@@ -48,6 +52,7 @@ export class StateLoader {
   readonly #meta = new Map<string, Uint8Array>();
   readonly #onFinish: OnFinish;
   #dbSize = 0;
+  #earlyPackings = 0;
 
   constructor(targets: LoadTargets, onFinish: OnFinish) {
     this.#targets = targets;
@@ -69,13 +74,14 @@ export class StateLoader {
 
   /**
    * Throws if the rows so far do not fit in memory. A saved index may hold versions that the finished compaction at
-   * `compactedRevision` has deleted, so those are dropped first.
+   * `compactedRevision` has deleted, so those are dropped first. The index is then packed.
    */
   checkMemory(compactedRevision: Revision): void {
     const { indexMemory } = this.#targets;
     const pendingBytes = this.#keys.leases.size * ATTACHED_KEY_BYTES;
     if (indexMemory.fitsLoaded(pendingBytes)) return;
     this.#keys.compact(compactedRevision);
+    if (this.#earlyPackings++ < MAX_EARLY_PACKINGS) atOnce(this.#keys.pack());
     indexMemory.checkLoaded(pendingBytes);
   }
 
@@ -110,12 +116,12 @@ export class StateLoader {
   }
 
   /** After the last row. `saved`: up to where the saved index was, and the last compaction that it had seen, if there were pages. */
-  finish(saved?: { readonly revision: Revision; readonly compactRevision: Revision }): RecoveredState {
+  *finish(saved?: { readonly revision: Revision; readonly compactRevision: Revision }): Slices<RecoveredState> {
     const { mvcc, lessor, auth, sizes, storageVersion } = this.#targets;
     auth.finishLoading();
     const finished = this.#compactRevision(META.finishedCompactRevision);
     if (saved && finished > saved.compactRevision) this.#keys.compact(finished);
-    sizes.restore(this.#dbSize);
+    yield* this.#keys.pack();
     mvcc.restore({
       lastRevision: this.#keys.lastRevision,
       scheduledCompactRevision: this.#compactRevision(META.scheduledCompactRevision),
@@ -123,6 +129,7 @@ export class StateLoader {
       unsavedRecords: this.#keys.rows,
       savedRevision: saved?.revision ?? 0,
     });
+    sizes.restore(this.#dbSize);
     for (const [key, lease] of this.#keys.leases) {
       lessor.attach(key, lease);
       this.#targets.indexMemory.checkLoaded(0);

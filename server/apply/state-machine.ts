@@ -88,7 +88,7 @@ export class StateMachine {
   readonly failedEntries = new FailedEntries(this.buffer);
   readonly memberId: NodeId;
   readonly compatibility: Compatibility;
-  readonly #quota: Quota;
+  readonly quota: Quota;
   readonly #apply: Apply;
   #position: EntryPosition = { index: 0, term: 0 };
   /** The database size that the store has recorded; 0 if it has none. */
@@ -112,7 +112,7 @@ export class StateMachine {
     this.storageVersion = new StorageVersion(buffer, () => this.term, compatibility.release);
     this.alarms = new Alarms(buffer);
     this.auth = new AuthStore(buffer);
-    this.#quota = new Quota(sizes, options.quotaBytes, this.indexMemory);
+    this.quota = new Quota(sizes, options.quotaBytes, this.indexMemory);
     this.#apply = this.#chain();
   }
 
@@ -178,11 +178,6 @@ export class StateMachine {
     return yield* readTxn(view, context, request, path);
   }
 
-  /** Whether a request fits in the storage quota and in memory. Checked before the request is proposed. */
-  quotaAllows(request: InternalRaftRequest): boolean {
-    return this.#quota.hasRoomFor(operationOf(request));
-  }
-
   /** Accounts for a defragmentation: the database size drops to the size in use. */
   defragment(): void {
     this.sizes.defragment();
@@ -199,7 +194,12 @@ export class StateMachine {
   #chain(): Apply {
     const { mvcc, lessor, membership, alarms, auth } = this;
     const state = { mvcc, lessor, membership, alarms, auth };
-    const guards = [corruptGuard(alarms), noSpaceGuard(alarms), authGuard({ auth, lessor }), quotaGuard(this.#quota)];
+    const guards = [
+      corruptGuard(alarms),
+      noSpaceGuard(alarms),
+      authGuard({ auth, lessor }),
+      quotaGuard(this.quota, mvcc),
+    ];
     return guards.reduceRight<Apply>((next, guard) => guard(next), stateApplier(state));
   }
 
@@ -216,10 +216,10 @@ export class StateMachine {
    * holds it therefore overlaps all older files, and compacting that file rewrites them all.
    */
   #noteSize(): void {
-    const { dbSize, dbSizeInUse } = this.sizes;
-    if (dbSize === Math.max(this.#writtenDbSize, dbSizeInUse)) return;
-    this.#writtenDbSize = dbSize;
-    this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(dbSize));
+    const { lastingDbSize } = this.sizes;
+    if (lastingDbSize === this.sizes.restoredFrom(this.#writtenDbSize)) return;
+    this.#writtenDbSize = lastingDbSize;
+    this.buffer.put(PRIVATE, PRIVATE_ROWS.dbSize, uint64Bytes(lastingDbSize));
   }
 }
 

@@ -14,11 +14,19 @@ export class SizeAccounting {
   #rowBytes = 0;
   #rows = 0;
   #addedRows = 0;
-  #dbSize = BASE_BYTES;
+  #lastingDbSize = BASE_BYTES;
+  #isCompacting = false;
 
-  /** Grows with writes, shrinks only by `defragment`. */
   get dbSize(): number {
-    return this.#dbSize;
+    return this.#isCompacting ? Math.max(this.#lastingDbSize, this.dbSizeInUse) : this.#lastingDbSize;
+  }
+
+  /**
+   * The part of `dbSize` that only `defragment` lowers. Writes during a compaction take the pages that it is about to free.
+   * The size therefore does not depend on how far compactions lag behind, as they do on a member that is catching up.
+   */
+  get lastingDbSize(): number {
+    return this.#lastingDbSize;
   }
 
   /** Shrinks by compaction too. */
@@ -45,7 +53,7 @@ export class SizeAccounting {
     this.#rowBytes += rowBytes + rows * ROW_OVERHEAD;
     this.#rows += rows;
     this.#addedRows += rows;
-    this.#grow(this.dbSizeInUse);
+    this.#grow();
   }
 
   removed(rowBytes: number): void {
@@ -54,7 +62,13 @@ export class SizeAccounting {
   }
 
   defragment(): void {
-    this.#dbSize = this.dbSizeInUse;
+    this.#lastingDbSize = Math.min(this.#lastingDbSize, this.dbSizeInUse);
+  }
+
+  /** Whether any compaction is scheduled and not finished. */
+  setCompacting(isCompacting: boolean): void {
+    this.#isCompacting = isCompacting;
+    this.#grow();
   }
 
   /**
@@ -62,10 +76,15 @@ export class SizeAccounting {
    * loaded only to be dropped again, as compacted versions of a saved index are, has taken none.
    */
   restore(dbSize: number): void {
-    this.#dbSize = Math.max(dbSize, this.dbSizeInUse);
+    this.#lastingDbSize = this.restoredFrom(dbSize);
   }
 
-  #grow(dbSize: number): void {
-    if (dbSize > this.#dbSize) this.#dbSize = dbSize;
+  /** The lasting size that a restart would give the current rows, if the store held `dbSize`. */
+  restoredFrom(dbSize: number): number {
+    return Math.max(dbSize, this.#isCompacting ? BASE_BYTES : this.dbSizeInUse);
+  }
+
+  #grow(): void {
+    this.#lastingDbSize = this.restoredFrom(this.#lastingDbSize);
   }
 }

@@ -1,3 +1,5 @@
+import { freeNow } from "./free-now.ts";
+
 /**
  * Buffers for large answers, which are used again once they have left. An answer that waits for its client grows old, and V8 frees old
  * buffers only by collecting the whole heap: a member that served lists of a megabyte spent half of its time on that.
@@ -43,7 +45,7 @@ export function narrowLent(bytes: Uint8Array, start: number, end: number): Uint8
 export function giveBack(bytes: Uint8Array): void {
   if (!lent.delete(bytes)) return;
   const { buffer } = bytes;
-  if (buffer.byteLength > MAX_LENT_BYTES) return void (buffer as ArrayBuffer).transfer(0);
+  if (buffer.byteLength > MAX_LENT_BYTES) return freeNow(bytes);
   const same = free.get(buffer.byteLength) ?? [];
   free.set(buffer.byteLength, same);
   if (same.length < MAX_FREE) same.push(new WeakRef(buffer));

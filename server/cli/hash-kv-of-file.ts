@@ -43,7 +43,7 @@ async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashK
     for await (const rows of readDatabase(file)) {
       for (const { bucket, key, value } of rows) if (isLoaded(bucket)) loader.bucketRow(bucket, key, value);
     }
-    loader.finish();
+    atOnce(loader.finish());
   } catch (error) {
     if (error instanceof SnapshotError) throw error;
     const reason = messageOf(error);

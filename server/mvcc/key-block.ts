@@ -1,14 +1,15 @@
-import { assert } from "../base/assert.ts";
+import { assert, must } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { markOf } from "../backend/revision.ts";
+import { freeNow } from "../base/free-now.ts";
 import { integer } from "../base/integer.ts";
 import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
 import { keyVersion } from "./key-version.ts";
 import type { KeyVersion } from "./key-version.ts";
-import { PastVersions } from "./past-versions.ts";
+import { FIXED_PAST_BYTES, PastVersions } from "./past-versions.ts";
 
 const MARKS = BLOCK_KEYS;
 const ROW_BYTES = 2 * BLOCK_KEYS;
@@ -18,7 +19,12 @@ const LEAST_SPARE = 1024;
 const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
 /** The columns, and what V8 and the allocator hold for a block, its array and its entry in the tree. */
-const FIXED_BYTES = COLUMN_BYTES + 448;
+export const FIXED_BLOCK_BYTES = COLUMN_BYTES + 448;
+/** A block has room for this many more keys, unless keys are being appended to it. */
+const SPARE_KEYS = 8;
+/** Once random writes have split nearly all blocks of a packed index, a block has about this many keys and this much room. */
+const PEAK_KEYS = 35;
+const PEAK_SPARE_SHARE = 1 / 8;
 
 /**
  * Some keys that follow each other, with their versions, in typed arrays: a leaf of the index. An object for each
@@ -39,6 +45,8 @@ export class KeyBlock {
   #bytes: Uint8Array = NO_BYTES;
   #past: PastVersions | undefined;
   #countedBytes = 0;
+  /** Whether this block came from a split in the middle, which shows that its keys arrive out of order. */
+  #isHalved = false;
 
   constructor(pages: ColumnPages) {
     this.#pages = pages;
@@ -46,13 +54,50 @@ export class KeyBlock {
     this.#account();
   }
 
+  /** A block with no spare room after `previous`. Its key at position `i` is a copy of that in `slots[i]` of `sources[i]`. */
+  static packed(
+    pages: ColumnPages,
+    previous: KeyBlock | undefined,
+    sources: readonly KeyBlock[],
+    slots: Uint8Array,
+  ): KeyBlock {
+    const block = new KeyBlock(pages);
+    block.previous = previous;
+    if (previous) previous.next = block;
+    const first = must(sources[0]).keyOf(must(slots[0]));
+    block.#prefix = head(first, sharedStart(first, must(sources.at(-1)).keyOf(must(slots.at(-1)))));
+    const skip = block.#prefix.length;
+    const used = sources.reduce((sum, source, i) => sum + source.keyLength(slots[i] as number) - skip, 0);
+    block.#bytes = new Uint8Array(used);
+    for (let i = 0, at = 0; i < slots.length; i++) {
+      const [source, slot] = [sources[i] as KeyBlock, slots[i] as number];
+      at = source.#copyKey(slot, skip, block.#bytes, at);
+      source.#copyColumns(slot, at, block.#page, block.#place, i);
+    }
+    block.#count = slots.length;
+    const pasts = sources.map(({ past }) => past);
+    block.#past = PastVersions.packed(pasts, slots);
+    block.#account();
+    return block;
+  }
+
   get count(): number {
     return this.#count;
   }
 
-  /** The memory of this block. */
+  /**
+   * The memory that this block counts as. A start packs all blocks, and writes in random order then split nearly all of
+   * them within a short time. Such keys therefore always count as they do at that peak, so that the count of the index
+   * does not rise above its level before the start.
+   */
   get bytes(): number {
-    return FIXED_BYTES + this.#prefix.length + this.#bytes.length + (this.#past?.bytes ?? 0);
+    const past = this.#past;
+    const bytes = FIXED_BLOCK_BYTES + this.#prefix.length + (past?.bytes ?? 0);
+    if (!this.#isHalved) return bytes + this.#bytes.length;
+    const splitBytes = FIXED_BLOCK_BYTES + this.#prefix.length + (past ? FIXED_PAST_BYTES : 0);
+    const used = this.#used();
+    const spareBytes = this.#count < BLOCK_KEYS / 2 ? this.#bytes.length - used : used * PEAK_SPARE_SHARE;
+    return Math.ceil(bytes + used + spareBytes + splitBytes * Math.max(0, this.#count / PEAK_KEYS - 1));
   }
 
   get isFull(): boolean {
@@ -133,12 +178,19 @@ export class KeyBlock {
     return found < 0 ? ~found : found;
   }
 
+  /** How many bytes the key at a position shares with the key before it, which may be in the previous block. */
+  sharedWithPrevious(position: number): number {
+    const { previous } = this;
+    if (position === 0) return previous ? sharedStart(previous.keyAt(previous.count - 1), this.keyAt(0)) : 0;
+    return this.#sharedBy(this.slotAt(position - 1), this.slotAt(position));
+  }
+
   /** A key that is not here comes to its position; the block must not be full. */
   insert(position: number, key: ByteString, version: KeyVersion): void {
     assert(!this.isFull, "a full block is split before a key is added");
     const isFitting =
       key.startsWith(this.#prefix) && this.#used() + key.length - this.#prefix.length <= this.#bytes.length;
-    if (!isFitting) this.#makeRoom(key);
+    if (!isFitting) this.#makeRoom(key, position === this.#count && !this.#isHalved);
     const slot = this.#count;
     let at = this.#used();
     for (let i = this.#prefix.length; i < key.length; i++) this.#bytes[at++] = key.charCodeAt(i);
@@ -149,6 +201,7 @@ export class KeyBlock {
     if (position < slot) order.copyWithin(from + 1, from, this.#place + slot);
     order[from] = slot;
     this.#write(slot, version);
+    this.#account();
   }
 
   /** A key that is here has a new version. */
@@ -177,6 +230,7 @@ export class KeyBlock {
     this.next = right;
     if (position < this.#count) {
       const slots = this.#slots();
+      this.#isHalved = right.#isHalved = true;
       right.#load(this, slots.subarray(position));
       this.#load(this, slots.subarray(0, position));
     }
@@ -197,6 +251,13 @@ export class KeyBlock {
     if (this.next) this.next.previous = this.previous;
     this.#account(0);
     this.#pages.release(this.#page, this.#place);
+  }
+
+  /** Unlinks a block that is never read again, and frees its arrays. As garbage they would double a packed index. */
+  discard(): void {
+    this.unlink();
+    freeNow(this.#bytes);
+    this.#past?.discard();
   }
 
   #account(bytes = this.bytes): void {
@@ -224,15 +285,13 @@ export class KeyBlock {
     const prefix = source.#prefixOf(slots);
     let used = 0;
     for (const slot of slots) used += source.keyLength(slot) - prefix.length;
-    const bytes = new Uint8Array(roomFor(slots.length, used));
+    const bytes = new Uint8Array(roomFor(slots.length, used, false));
     const { page, place } = this.#pages.take();
     let at = 0;
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as number;
       at = source.#copyKey(slot, prefix.length, bytes, at);
-      page.words[place * 3 + i] = at;
-      page.order[place + i] = i;
-      source.#copyColumns(slot, page, place, i);
+      source.#copyColumns(slot, at, page, place, i);
     }
     const past = source.#past?.of(slots);
     this.#pages.release(this.#page, this.#place);
@@ -245,7 +304,10 @@ export class KeyBlock {
     this.#account();
   }
 
-  #copyColumns(slot: number, page: ColumnPage, place: number, to: number): void {
+  /** Copies a key's columns to the slot and position `to` of another place, where its bytes end at `end`. */
+  #copyColumns(slot: number, end: number, page: ColumnPage, place: number, to: number): void {
+    page.words[place * 3 + to] = end;
+    page.order[place + to] = to;
     for (let i = 0; i < 3; i++) {
       page.numbers[(place + to) * 3 + i] = this.#page.numbers[(this.#place + slot) * 3 + i] as number;
     }
@@ -254,29 +316,33 @@ export class KeyBlock {
   }
 
   /** Makes the bytes ready for a key that does not begin as the others do, or that finds too little room. */
-  #makeRoom(key: ByteString): void {
+  #makeRoom(key: ByteString, isAppend: boolean): void {
     const count = this.#count;
     const prefix = this.#prefixWith(key);
     const used = this.#used() + count * (this.#prefix.length - prefix.length);
     const needed = used + key.length - prefix.length;
-    const bytes = new Uint8Array(count > 0 ? roomFor(count + 1, needed) : this.#roomForFirst(needed));
-    const { words } = this.#page;
-    // From the last slot on, since where a key starts is known from the end of the one before.
-    for (let slot = count - 1, end = used; slot >= 0; slot--) {
-      const start = end - this.keyLength(slot) + prefix.length;
-      this.#copyKey(slot, prefix.length, bytes, start);
-      words[this.#place * 3 + slot] = end;
-      end = start;
-    }
+    const bytes = new Uint8Array(count > 0 ? roomFor(count + 1, needed, isAppend) : this.#roomForFirst(needed));
+    if (prefix.length === this.#prefix.length) bytes.set(this.#bytes.subarray(0, used));
+    else this.#copyRests(prefix.length, bytes, used);
     this.#bytes = bytes;
     this.#prefix = prefix;
-    this.#account();
+  }
+
+  /** Writes all keys without their first `skip` bytes, which takes `used` bytes, and notes where each ends. */
+  #copyRests(skip: number, bytes: Uint8Array, used: number): void {
+    // From the last slot on, since where a key starts is known from the end of the one before.
+    for (let slot = this.#count - 1, end = used; slot >= 0; slot--) {
+      const start = end - this.keyLength(slot) + skip;
+      this.#copyKey(slot, skip, bytes, start);
+      this.#page.words[this.#place * 3 + slot] = end;
+      end = start;
+    }
   }
 
   /** The first key comes after a full block, and more like those of that one are likely to follow. */
   #roomForFirst(needed: number): number {
     const { previous } = this;
-    return previous ? Math.max(needed, previous.#used()) : roomFor(1, needed);
+    return previous ? Math.max(needed, previous.#used()) : roomFor(1, needed, true);
   }
 
   /** What all keys begin with once this one is here; for the first key what it shares with those before. */
@@ -298,14 +364,20 @@ export class KeyBlock {
 
   /** What the keys in these slots begin with: what the first and the last share. */
   #prefixOf(slots: Uint8Array): ByteString {
-    const [first, last] = [slots[0] as number, slots[slots.length - 1] as number];
+    const first = slots[0] as number;
+    const length = this.#sharedBy(first, slots[slots.length - 1] as number);
+    return length === this.#prefix.length ? this.#prefix : head(this.keyOf(first), length);
+  }
+
+  /** How many bytes the keys in two slots share. */
+  #sharedBy(first: number, last: number): number {
     const bytes = this.#bytes;
     const start = this.#start(first);
     const shift = this.#start(last) - start;
     const end = Math.min(this.#end(first), this.#end(last) - shift);
     let at = start;
     while (at < end && bytes[at] === bytes[at + shift]) at++;
-    return at === start ? this.#prefix : head(this.keyOf(first), this.#prefix.length + at - start);
+    return this.#prefix.length + at - start;
   }
 
   keyLength(slot: number): number {
@@ -342,8 +414,8 @@ export class KeyBlock {
 }
 
 /** How many bytes to take for so many rests of keys with so many bytes: room for more, as long as more may come. */
-function roomFor(keys: number, used: number): number {
-  const more = Math.min(BLOCK_KEYS, 2 * keys + 6) - keys;
+function roomFor(keys: number, used: number, isAppend: boolean): number {
+  const more = Math.min(BLOCK_KEYS - keys, isAppend ? keys + 6 : SPARE_KEYS);
   return used + Math.min(Math.ceil((used / keys) * more), Math.max(used, LEAST_SPARE));
 }
 

@@ -3,6 +3,7 @@ import { byteString } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
 import { LargeMap } from "../base/large-map.ts";
+import type { Slices } from "../base/slices.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
 import { readIndexPage } from "./index-page.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
@@ -65,6 +66,11 @@ export class MvccLoader {
       from = this.#index.compact(from, revision, COMPACTED_AT_ONCE, dropped);
       for (const { rowBytes } of dropped) this.#sizes.removed(rowBytes);
     }
+  }
+
+  /** Gives the index its smallest layout, so that it counts for no more than the index that wrote these rows. */
+  pack(): Slices<void> {
+    return this.#index.pack();
   }
 
   /** The row key begins at `position` of `key`. */

@@ -141,7 +141,7 @@ export class Mvcc implements RangeView, RecordCache {
     this.#savedRows = this.#sizes.addedRows - loaded.unsavedRecords;
     this.#savedRevision = loaded.savedRevision;
     if (scheduled > finished) {
-      this.#jobs = [{ revision: scheduled, previousRevision: finished, isResumed: true }];
+      this.#setJobs([{ revision: scheduled, previousRevision: finished, isResumed: true }]);
     }
   }
 
@@ -238,7 +238,7 @@ export class Mvcc implements RangeView, RecordCache {
     if (revision > this.#currentRevision) throw new DomainError("future-revision");
     const job = { revision, previousRevision: this.#compactRevision, isResumed: false };
     this.#compactRevision = revision;
-    this.#jobs = [...this.#jobs, job];
+    this.#setJobs([...this.#jobs, job]);
     this.#buffer.put("meta", META.scheduledCompactRevision, compactRow(revision));
     return job;
   }
@@ -274,8 +274,13 @@ export class Mvcc implements RangeView, RecordCache {
   /** After all slices have been deleted. */
   finishCompaction(job: CompactionJob): void {
     assert(job === this.#jobs[0], "compactions are done in their order");
-    this.#jobs = this.#jobs.slice(1);
+    this.#setJobs(this.#jobs.slice(1));
     this.#buffer.put("meta", META.finishedCompactRevision, compactRow(job.revision));
+  }
+
+  #setJobs(jobs: readonly CompactionJob[]): void {
+    this.#jobs = jobs;
+    this.#sizes.setCompacting(jobs.length > 0);
   }
 
   /** What to hash with for a requested revision, 0 for now. Throws compacted or future-revision. */

@@ -1,3 +1,4 @@
+import { freeNow } from "../base/free-now.ts";
 import type { Revision } from "../base/ids.ts";
 import { BLOCK_KEYS } from "./column-page.ts";
 import type { KeyVersion } from "./key-version.ts";
@@ -8,7 +9,7 @@ const STRIDE = 5;
 /** Versions that there is room for at first. */
 const MIN_ROOM = 4;
 /** The regions, and what V8 and the allocator hold for this object and its two arrays. */
-const FIXED_BYTES = 8 * BLOCK_KEYS + 640;
+export const FIXED_PAST_BYTES = 8 * BLOCK_KEYS + 640;
 
 /**
  * The versions of a block's keys before their newest ones, oldest first, in one array: each key has a region whose
@@ -27,12 +28,34 @@ export class PastVersions {
     this.#numbers = numbersFor(room, isWide);
   }
 
+  /** The histories of keys from several blocks, with no spare room. The key in `slots[i]` of `sources[i]` gets slot `i`. */
+  static packed(sources: readonly (PastVersions | undefined)[], slots: Uint8Array): PastVersions | undefined {
+    const room = sources.reduce((sum, source, i) => sum + roomFor(source?.count(slots[i] as number) ?? 0), 0);
+    if (room === 0) return undefined;
+    const isWide = sources.some((source, i) => source?.needsWide(slots[i] as number));
+    const packed = new PastVersions(room, isWide);
+    for (const [i, source] of sources.entries()) if (source) packed.#take(i, source, slots[i] as number);
+    return packed;
+  }
+
   get bytes(): number {
-    return FIXED_BYTES + this.#numbers.byteLength;
+    return FIXED_PAST_BYTES + this.#numbers.byteLength;
   }
 
   count(slot: number): number {
     return this.#regions[BLOCK_KEYS + slot] as number;
+  }
+
+  /** The least memory for a key's versions, if no number in the block needs more than 32 bits. */
+  narrowBytes(slot: number): number {
+    return roomFor(this.count(slot)) * STRIDE * Uint32Array.BYTES_PER_ELEMENT;
+  }
+
+  /** Whether a number in a key's versions needs more than 32 bits. */
+  needsWide(slot: number): boolean {
+    if (!this.#isWide) return false;
+    const numbers = this.#numbers.subarray(this.#offset(slot, 0), this.#offset(slot, this.count(slot)));
+    return numbers.some((number) => number >>> 0 !== number);
   }
 
   push(slot: number, main: Revision, mark: number, createRevision: Revision, version: number, rowBytes: number): void {
@@ -105,6 +128,12 @@ export class PastVersions {
     for (let slot = 0; slot < BLOCK_KEYS; slot++) room += roomFor(this.count(slot));
     if (room === 0) return undefined;
     return room * STRIDE * 2 < this.#numbers.length && room >= MIN_ROOM ? this.of(ALL_SLOTS) : this;
+  }
+
+  /** Frees the arrays. Nothing can be read any more. */
+  discard(): void {
+    freeNow(this.#regions);
+    freeNow(this.#numbers);
   }
 
   get #isWide(): boolean {

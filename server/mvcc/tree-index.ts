@@ -1,6 +1,7 @@
 import { assert, must } from "../base/assert.ts";
-import type { ByteString } from "../base/byte-string.ts";
+import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
+import type { Slices } from "../base/slices.ts";
 import { insertAt, upperBound } from "../base/sorted-array.ts";
 import { keyUnits } from "../base/pace.ts";
 import { BLOCK_KEYS, ColumnPages } from "./column-page.ts";
@@ -9,12 +10,14 @@ import type { HistoryIndex } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
+import { packBlocks } from "./pack-blocks.ts";
 
 /** Children of an inner node, at most. */
 const WIDTH = 64;
 /** A block that a compaction leaves with so few keys gives them to a neighbor, if it is small enough to copy. */
 const SPARSE_KEYS = BLOCK_KEYS / 4;
 const MAX_MERGED_BYTES = 16 * 1024;
+const SLICE_SEPARATORS = 1000;
 
 /** `keys[i]` is not above any key of `children[i + 1]` and above all keys of `children[i]`. */
 interface Inner {
@@ -52,7 +55,7 @@ export class TreeIndex implements HistoryIndex {
     return this.#aliveCount;
   }
 
-  /** The memory of the index. */
+  /** The memory that the index counts as. */
   get bytes(): number {
     return this.#pages.blockBytes + this.#separatorBytes;
   }
@@ -137,6 +140,25 @@ export class TreeIndex implements HistoryIndex {
       block = this.#blockFor(onward);
       position = block.lowerBound(onward);
     }
+  }
+
+  /** Rebuilds the index in its smallest layout. Nothing else may use the index until the last slice has run. */
+  *pack(): Slices<void> {
+    const first = this.#blockFor("");
+    if (first.count === 0) return;
+    this.#missing = undefined;
+    this.#foundKey = undefined;
+    this.#separatorBytes = 0;
+    let level: Split[] = [];
+    for (const block of yield* packBlocks(first, this.#pages)) {
+      // The shortest key that is above all keys of the previous block.
+      const length = block.previous ? block.sharedWithPrevious(0) + 1 : 0;
+      this.#separatorBytes += length;
+      level.push({ key: byteString(bytesOf(block.keyAt(0).slice(0, length))), right: block });
+      if (level.length % SLICE_SEPARATORS === 0) yield;
+    }
+    while (level.length > 1) level = parentsOf(level);
+    this.#root = must(level[0]).right;
   }
 
   #blockFor(key: ByteString): KeyBlock {
@@ -227,6 +249,15 @@ function insertIntoBlock(block: KeyBlock, key: ByteString, version: KeyVersion):
   if (isAppend || position > middle) right.insert(position - middle, key, version);
   else block.insert(position, key, version);
   return { key: right.keyAt(0), right };
+}
+
+/** The level above these nodes. Each node comes with the smallest key that belongs to it. */
+function parentsOf(level: readonly Split[]): Split[] {
+  return Array.from({ length: Math.ceil(level.length / WIDTH) }, (_, at) => {
+    const group = level.slice(at * WIDTH, (at + 1) * WIDTH);
+    const right = { keys: group.slice(1).map(({ key }) => key), children: group.map((child) => child.right) };
+    return { key: must(group[0]).key, right };
+  });
 }
 
 function splitInner(node: Inner): Split {

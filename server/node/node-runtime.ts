@@ -2,6 +2,7 @@ import { hexId, NO_NODE, type NodeId } from "../base/ids.ts";
 import type { Caller } from "../auth/caller.ts";
 import type { ConfOutcome } from "../apply/outcome.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
+import type { Member } from "../cluster/member.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Log, LogClient, LogStart } from "../ports/log.ts";
 import type { PeerCalls } from "../ports/network.ts";
@@ -29,6 +30,7 @@ import type { Recovered } from "../volume/recovered.ts";
 import { confStateAfter } from "../raft/change-members.ts";
 import { makeRequestParts, type RequestParts } from "./request-parts.ts";
 import { SnapshotTransfer } from "../replica/snapshots/snapshot-transfer.ts";
+import { SpaceAlarm } from "../replica/space-alarm.ts";
 import { makeStateParts, type StateParts } from "./state-parts.ts";
 import { toldRemoval } from "./told-removal.ts";
 import { VersionMonitor } from "../replica/members/version-monitor.ts";
@@ -49,6 +51,7 @@ export class NodeRuntime {
   readonly #failureCheck: ApplyFailureCheck;
   readonly #applyQueue: ApplyQueue;
   readonly #log: Log;
+  readonly #spaceAlarm: SpaceAlarm;
   readonly #reactions: FactReactions;
   readonly #versions: VersionMonitor;
   readonly #leases: LeaseExpiry;
@@ -76,25 +79,28 @@ export class NodeRuntime {
     this.#log = this.#openLog();
     const { selfId, clusterId, replica } = recovered;
     const { clock, logger, onFatal: onFailure } = world;
-    this.#reactions = this.#makeReactions();
     const shared = { selfId, replica, leadership, clock, calls: this.#calls, logger, propose: this.#propose };
+    const catchUp = (): Promise<void> => this.#requests.readGate.pass();
+    const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
+    this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
+    this.#reactions = this.#makeReactions();
     this.#versions = new VersionMonitor({ ...shared, log: this.#log });
     this.#leases = new LeaseExpiry({
       ...shared,
       workQueue: this.#state.workQueue,
       tallies: this.#state.tallies,
-      electionTimeoutMs: this.#requests.electionTimeoutMs,
-      requestTimeoutMs: this.#requests.requestTimeoutMs,
+      electionTimeoutMs,
+      requestTimeoutMs,
       hasFastKeepAlive: config.hasFastKeepAlive,
       hasCheckpoints: config.hasLeaseCheckpoints,
       applied: this.#state.applied,
       committed: () => this.#log.status.commit,
-      catchUp: () => this.#requests.readGate.pass(),
+      catchUp,
     });
     this.#corruption = new CorruptionCheck({
       ...shared,
       hashing: this.#state.hashing,
-      catchUp: () => this.#requests.readGate.pass(),
+      catchUp,
       corruptCheckMs: config.corruptCheckMs,
       compactHashCheckMs: config.compactHashCheckMs,
     });
@@ -110,14 +116,8 @@ export class NodeRuntime {
         this.#leases.onLeadership();
       },
     });
-    this.#transfer = new LeaderTransfer({
-      selfId,
-      members: () => replica.machine.membership.members,
-      leadership,
-      clock,
-      log: this.#log,
-      electionTimeoutMs: this.#requests.electionTimeoutMs,
-    });
+    const members = (): readonly Member[] => replica.machine.membership.members;
+    this.#transfer = new LeaderTransfer({ selfId, members, leadership, clock, log: this.#log, electionTimeoutMs });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
     this.#ticker = clock.every(config.tickMs, this.#tick);
     this.#state.compactor.start();
@@ -163,9 +163,7 @@ export class NodeRuntime {
         return { leader, term, commitIndex: commit, appliedIndex: applied.value };
       },
       propose: this.#propose,
-      raiseNoSpace: () => {
-        this.#reactions.raiseNoSpace();
-      },
+      spaceAlarm: this.#spaceAlarm,
       transferLeader: (target) => this.#transfer.to(target, this.#requests.requestTimeoutMs),
       published: this.#publisher.published,
       checkCorruption: () => this.#corruption.beforeServing(),
@@ -325,7 +323,7 @@ export class NodeRuntime {
       log: this.#log,
       compactor: this.#state.compactor,
       logins: this.#requests.logins,
-      propose: this.#propose,
+      spaceAlarm: this.#spaceAlarm,
       onClusterVersion: (isLower) => {
         // Snapshot at a downgrade, because the older release must be able to read the log after the last snapshot.
         if (isLower) this.#state.localSnapshotter.force();

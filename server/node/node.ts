@@ -1,6 +1,8 @@
 import type { ClusterId, Index, NodeId, Revision, Term } from "../base/ids.ts";
 import type { Caller } from "../auth/caller.ts";
+import { operationOf } from "../apply/operation.ts";
 import type { Outcome } from "../apply/outcome.ts";
+import { quotaCost } from "../apply/quota.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import type { HashKvResult } from "../mvcc/hash.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
@@ -20,6 +22,7 @@ import type { MemberService } from "../replica/members/member-service.ts";
 import type { NodeConfig } from "./node-options.ts";
 import type { NodeTallies } from "../replica/node-tallies.ts";
 import type { Asker } from "../replica/proposals.ts";
+import type { SpaceAlarm } from "../replica/space-alarm.ts";
 import type { Command } from "../replica/command.ts";
 import type { ReadGate } from "../consensus/read-gate.ts";
 import type { Replica } from "../volume/replica.ts";
@@ -60,7 +63,7 @@ export interface NodeParts {
   readonly openReads: () => number;
   readonly raftStatus: () => RaftStatus;
   readonly propose: (command: Command, caller?: Caller, asker?: Asker) => Promise<Outcome>;
-  readonly raiseNoSpace: () => void;
+  readonly spaceAlarm: SpaceAlarm;
   readonly transferLeader: (target: NodeId) => Promise<void>;
   /** Resolves once this member's name and client URLs have been published through Raft. */
   readonly published: Promise<void>;
@@ -136,14 +139,13 @@ export class Node {
     return this.#parts.propose(command, caller, asker);
   }
 
-  /** Whether a write fits in the storage quota and in memory, judged by this member's own sizes. */
-  quotaAllows(request: InternalRaftRequest): boolean {
-    return this.machine.quotaAllows(request);
-  }
-
-  /** Raises this member's NOSPACE alarm in the background. */
-  raiseNoSpace(): void {
-    this.#parts.raiseNoSpace();
+  /**
+   * Checks that a write fits in the storage quota and in memory, judged by this member's own sizes. Returns undefined if it
+   * does. Otherwise returns a promise that resolves if catching up or a compaction makes room, or rejects with no-space.
+   */
+  checkQuota(request: InternalRaftRequest): Promise<void> | undefined {
+    const costBytes = quotaCost(operationOf(request));
+    return this.machine.quota.fits(costBytes) ? undefined : this.#parts.spaceAlarm.admit(costBytes);
   }
 
   /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
@@ -192,9 +194,9 @@ export class Node {
     return { all: this.#parts.watchers.watcherCount, behind: this.#parts.watchers.behindCount };
   }
 
-  /** Resolves once the compaction to `revision` has deleted its rows. */
+  /** Resolves once the compaction to `revision` has deleted its rows from the store, so that a crash cannot undo it. */
   compactionFinished(revision: Revision): Promise<void> {
-    return this.#parts.compactor.finished(revision);
+    return this.#parts.compactor.flushed(revision);
   }
 
   hashKv(revision: Revision, asker?: Asker): Promise<HashKvResult> {

@@ -102,6 +102,7 @@ export function makeStateParts(
       openStore: world.openStore,
       mark: recovered.mark,
       machine,
+      workQueue,
       logger,
       readers: [pins, views],
       onFailure,

@@ -8,7 +8,7 @@ import { AlarmType } from "../proto/gen/rpc_pb.js";
 import type { Replica } from "../volume/replica.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { Logins } from "./logins.ts";
-import type { Command } from "./command.ts";
+import type { SpaceAlarm } from "./space-alarm.ts";
 
 /** How long a removed member goes on, so that its peers still hear what it has promised. */
 const REMOVED_GRACE_MS = 1000;
@@ -21,7 +21,7 @@ export interface FactReactionsOptions {
   readonly logins: Logins;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly propose: (command: Command) => Promise<unknown>;
+  readonly spaceAlarm: SpaceAlarm;
   /** The cluster has another version now; `isLower`: it is on its way back. */
   readonly onClusterVersion: (isLower: boolean) => void;
   /** The cluster has removed this member, a while ago. */
@@ -40,23 +40,6 @@ export class FactReactions {
     for (const fact of facts) this.#on(fact);
   }
 
-  /** Asks the cluster to refuse what would need more space. */
-  raiseNoSpace(): void {
-    const { selfId, replica, logger, propose } = this.#options;
-    const { indexMemory } = replica.machine;
-    if (indexMemory.isFull && !indexMemory.hasCausedAlarm) {
-      indexMemory.setCausedAlarm(true);
-      logger.warn("the key index has reached its memory limit; raising NOSPACE", {
-        "index-memory-bytes": indexMemory.bytes,
-        "index-memory-limit-bytes": indexMemory.limitBytes,
-        remedy: "raise the member's memory limit, or delete keys and compact; then run etcdctl alarm disarm",
-      });
-    }
-    propose({ alarm: { action: 1, memberID: selfId, alarm: 1 } }).catch((error: unknown) => {
-      logger.warn("failed to raise alarm", { alarm: "NOSPACE", error: String(error) });
-    });
-  }
-
   #on(fact: Fact): void {
     const { selfId, replica, log, compactor, logins, logger, onClusterVersion } = this.#options;
     switch (fact.kind) {
@@ -73,7 +56,7 @@ export class FactReactions {
         compactor.start();
         break;
       case "quota-exceeded":
-        this.raiseNoSpace();
+        this.#options.spaceAlarm.onExceeded(fact.costBytes, fact.isCurrent);
         break;
       case "alarm-cleared":
         if (fact.alarm.memberID === selfId && fact.alarm.alarm === AlarmType.NOSPACE)

@@ -1,3 +1,4 @@
+import { atOnce } from "../base/slices.ts";
 import { join } from "node:path";
 import { StateMachine } from "../apply/state-machine.ts";
 import type { Store } from "../backend/store.ts";
@@ -36,7 +37,7 @@ export async function begin(options: RecoverOptions): Promise<RecoveredMember> {
   const path = storeFolder(folder, 0);
   const store = await makeStore(options, path, mark);
   const machine = new StateMachine({ ...options.machine, memberId: identity.selfId });
-  machine.loader().finish();
+  atOnce(machine.loader().finish());
   await wal.append({ entries: identity.entries, hardState: identity.hardState, sync: true });
   return {
     ...identity,

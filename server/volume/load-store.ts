@@ -3,6 +3,7 @@ import type { RecoveredState } from "../apply/state-loader.ts";
 import type { StateMachine } from "../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../backend/buckets.ts";
 import { decodeRevision, encodeRevision } from "../backend/revision.ts";
+import { atOnce, type Slices } from "../base/slices.ts";
 import { readAhead } from "./read-ahead.ts";
 import { OWN_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
@@ -11,9 +12,14 @@ const LOAD_SLICE_BYTES = 256 * 1024;
 
 /**
  * Fills a fresh machine with a store's rows, in order: our own first, then etcd's buckets. Of the records those that the saved
- * index knows are left out. Throws an ExplainedError if the index does not fit in memory.
+ * index knows are left out. Throws an ExplainedError if the index does not fit in memory. A member that is already running
+ * passes `run`, which does the last step in time slices.
  */
-export async function loadStore(store: Store, machine: StateMachine): Promise<RecoveredState> {
+export async function loadStore(
+  store: Store,
+  machine: StateMachine,
+  run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = atOnce,
+): Promise<RecoveredState> {
   const loader = machine.loader();
   const [finished] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
   const compactedRevision = (finished && decodeRevision(finished)?.main) ?? -1;
@@ -25,7 +31,7 @@ export async function loadStore(store: Store, machine: StateMachine): Promise<Re
   const saved = await usableSavedIndex(store);
   if (!saved) {
     await eachRow(store, ALL_BUCKETS, takeRow);
-    return loader.finish();
+    return run(loader.finish());
   }
   await eachRow(store, pageRange(saved), ([, page]) => {
     loader.indexPage(page);
@@ -34,7 +40,7 @@ export async function loadStore(store: Store, machine: StateMachine): Promise<Re
   const after = bucketRange("key", encodeRevision(saved.revision + 1, 0, false));
   await eachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, takeRow);
   await eachRow(store, { from: after.from, to: ALL_BUCKETS.to }, takeRow);
-  return loader.finish(saved);
+  return run(loader.finish(saved));
 }
 
 async function eachRow(store: Store, range: StoreRange, take: (row: StoreRow) => void): Promise<void> {

@@ -75,7 +75,7 @@ const start = performance.now();
 const fresh = new StateMachine(options);
 const loader = fresh.loader();
 for (const { key, value } of rows) if (value) loader.row(key, value);
-loader.finish();
+atOnce(loader.finish());
 const loadMs = performance.now() - start;
 global.gc?.();
 const heap = (process.memoryUsage().heapUsed - before.heapUsed) / 1e6;

@@ -60,7 +60,7 @@ export class TestMachine {
       this.store.set(byteString(key), value);
       loader.row(key, value);
     }
-    loader.finish();
+    atOnce(loader.finish());
   }
 
   /** Applies one request the way it comes out of the log: encoded and decoded. */

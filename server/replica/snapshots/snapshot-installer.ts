@@ -9,6 +9,7 @@ import { readUint64 } from "../../backend/uint64.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
+import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { Snapshot, SnapshotMetadata } from "../../proto/raft-message.ts";
 import { storeFolder, type DataFolder } from "../../volume/data-folder.ts";
 import { warnOfUnreadableNames } from "../../volume/warn-of-unreadable-names.ts";
@@ -20,6 +21,7 @@ import { NodeTallies } from "../node-tallies.ts";
 import type { Pins } from "../store/pins.ts";
 import type { Replica } from "../../volume/replica.ts";
 import { meteredStore } from "../../volume/metered-store.ts";
+import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { progressLog } from "../../ports/progress-log.ts";
 
 export interface SnapshotInstallerOptions {
@@ -29,6 +31,7 @@ export interface SnapshotInstallerOptions {
   /** The log that the fresh store will belong to. */
   readonly mark: LogMark;
   readonly machine: StateMachineOptions;
+  readonly workQueue: WorkQueue;
   readonly logger: Logger;
   /** Held by whoever reads the store. */
   readonly readers: readonly Pins[];
@@ -106,7 +109,7 @@ export class SnapshotInstaller {
    * rename leaves the old store, a crash after it the new one (`recover` then tells the WAL).
    */
   async install(snapshot: Snapshot, replica: Replica): Promise<void> {
-    const { disk, folder, machine: options, openStore, logger, onFailure } = this.#options;
+    const { disk, folder, machine: options, openStore, workQueue, logger, onFailure } = this.#options;
     const { index, confState } = snapshot.metadata;
     const fresh = this.#taken.get(index);
     assert(fresh !== undefined, "the database of a snapshot is received before raft takes its message");
@@ -120,8 +123,11 @@ export class SnapshotInstaller {
     const machine = new StateMachine(options);
     const onLoaded = this.#meter("loading database snapshot");
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
-    await loadStore(metered, machine);
+    await loadStore(metered, machine, (work) => workQueue.run(work));
     warnOfUnreadableNames(machine, logger);
+    // A snapshot holds this member's alarm, but not its cause.
+    if (replica.machine.indexMemory.hasCausedAlarm && machine.alarms.isRaisedBy(machine.memberId, AlarmType.NOSPACE))
+      machine.indexMemory.setCausedAlarm(true);
     replica.machine = machine;
     replica.store = store;
     replica.storeFolder = place;

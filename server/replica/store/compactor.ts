@@ -63,6 +63,12 @@ export class Compactor {
     });
   }
 
+  /** Resolves when the store has also written those deletions. */
+  async flushed(revision: Revision): Promise<void> {
+    await this.finished(revision);
+    await this.#options.flusher.flushForRequest();
+  }
+
   async #run(): Promise<void> {
     const { replica, hashing } = this.#options;
     for (;;) {

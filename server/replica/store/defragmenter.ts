@@ -69,6 +69,7 @@ export class Defragmenter {
       throw new DomainError("no-space", { cause: error });
     });
     machine.defragment();
+    await this.#flusher.flushForRequest();
     this.#logger.info("finished defragmenting directory", {
       "current-db-size-bytes-diff": machine.sizes.dbSize - before,
       "current-db-size-bytes": machine.sizes.dbSize,

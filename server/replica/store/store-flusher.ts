@@ -1,3 +1,4 @@
+import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
@@ -77,6 +78,15 @@ export class StoreFlusher {
    */
   flush(): Promise<AppliedPosition> {
     return this.flushAnd((position) => position);
+  }
+
+  /**
+   * Flushes an effect that the log does not hold, before a client is told of it. Rejects with the fault "stopped" if the
+   * store is about to close.
+   */
+  async flushForRequest(): Promise<void> {
+    if (this.#isStopped) throw new DomainError("stopped");
+    await this.flush();
   }
 
   /**

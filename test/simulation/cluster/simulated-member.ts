@@ -34,6 +34,8 @@ export interface MemberWorld {
   readonly network: SimulatedNetwork;
   readonly planted: PlantedFaults;
   readonly circumstances: Circumstances;
+  /** Replaces settings of the usual configuration. */
+  readonly config?: Partial<NodeConfig>;
   readonly onLog: (member: SimulatedMember, message: string, fields: LogFields) => void;
   /** A run ended that nobody ended: a bug. */
   readonly onFatal: (member: SimulatedMember, error: unknown) => void;
@@ -236,6 +238,7 @@ export class SimulatedMember {
       responseBudgetBytes: 100_000,
       maxResponseBytes: 100_000_000,
       simpleTokenTtlMs: 300_000,
+      ...this.#world.config,
     };
   }
 }

@@ -45,7 +45,7 @@ beforeEach(() => {
     selfId: 2n,
     raftStatus: { term: 3 },
     linearizable: async () => undefined,
-    quotaAllows: () => true,
+    checkQuota: () => undefined,
     resolve: (deferred: Parameters<TestMachine["resolve"]>[0]) => m.resolve(deferred),
     propose: async (command: Command) => {
       proposed.push(command);

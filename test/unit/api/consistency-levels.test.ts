@@ -36,7 +36,7 @@ function shutNode(): Node {
     config: { quotaBytes: 0 },
     raftStatus: { leader: 1n, term: 2, commitIndex: 3, appliedIndex: 3 },
     leadership: { leader: 1n },
-    quotaAllows: () => true,
+    checkQuota: () => undefined,
     linearizable: () => Promise.reject(new Stopped("linearizable")),
     propose: () => Promise.reject(new Stopped("log")),
     leases: stopAt("leader"),

@@ -6,6 +6,7 @@ import { atOnce } from "../../../server/base/slices.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
 import { TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { FactReactions } from "../../../server/replica/fact-reactions.ts";
+import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
 import { loadStore } from "../../../server/volume/load-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
@@ -81,14 +82,16 @@ test("the cause of the alarm is logged once, and stored until the alarm is disar
   const m = filled(1000);
   const warnings: string[] = [];
   const logger = { warn: (message: string) => warnings.push(message) };
-  const reactions = new FactReactions({
+  const spaceAlarm = new SpaceAlarm({
     selfId: 1n,
     replica: m,
     logger,
+    flusher: { flushForRequest: async () => m.flush() },
     propose: async (command: never) => m.apply(command),
   } as never);
+  const reactions = new FactReactions({ selfId: 1n, replica: m, spaceAlarm } as never);
   reactions.onFacts(m.put("key", "").facts);
-  reactions.raiseNoSpace();
+  spaceAlarm.onExceeded(1, true);
   expect(warnings).toEqual([expect.stringContaining("memory")]);
   expect(m.restarted().machine.indexMemory.hasCausedAlarm).toBe(true);
   reactions.onFacts(m.apply({ alarm: { action: 2, memberID: 1n, alarm: 1 } }).facts);

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyUnits } from "../../../server/base/pace.ts";
+import { atOnce } from "../../../server/base/slices.ts";
 import type { KeyIndex } from "../../../server/mvcc/key-index.ts";
 import type { KeyRange } from "../../../server/mvcc/key-range.ts";
 import type { KeyVersion } from "../../../server/mvcc/key-version.ts";
@@ -132,6 +133,7 @@ type Step =
   | { readonly kind: "write"; readonly key: string; readonly isTombstone: boolean; readonly leap: number }
   | { readonly kind: "fill"; readonly start: number; readonly count: number; readonly stride: number }
   | { readonly kind: "clear"; readonly range: readonly [string, string] }
+  | { readonly kind: "pack" }
   | { readonly kind: "compact"; readonly share: number; readonly limit: number };
 
 const step: fc.Arbitrary<Step> = fc.oneof(
@@ -153,6 +155,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       stride: fc.constantFrom(1, -1, 7, 211),
     }),
   },
+  { weight: 2, arbitrary: fc.constant({ kind: "pack" as const }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("clear" as const), range: fc.tuple(key, key) }) },
   {
     weight: 2,
@@ -178,6 +181,11 @@ function take(pair: Pair, one: Step): void {
       const [from, to] = one.range;
       for (const name of pair.naive.keys({ from, to, isSingle: false })) pair.write(name, true);
       return undefined;
+    }
+    case "pack": {
+      const before = pair.index.bytes;
+      atOnce(pair.index.pack());
+      return expect(pair.index.bytes).toBeLessThanOrEqual(before);
     }
     case "compact":
     default:
@@ -233,6 +241,7 @@ test("thousands of keys come, are deleted and go, and the index can be filled ag
   const names = Array.from({ length: 10_000 }, (_, i) => `/registry/${String((i * 7919) % 10_000).padStart(6, "0")}`);
   for (const round of [1, 2]) {
     for (const name of names) pair.write(name, false);
+    if (round === 2) atOnce(pair.index.pack());
     pair.check(ALL, 1000);
     for (const name of names.slice(0, 9000)) pair.write(name, true);
     pair.compact(pair.revision + 1, 333);

@@ -54,11 +54,13 @@ describe("a received snapshot", () => {
   let closed: Store[];
   let database: Uint8Array;
   let index: number;
+  let leader: TestMachine;
+  let takeSnapshot: () => Promise<void>;
 
   beforeEach(async () => {
     disk = new SimulatedDisk();
     await prepareDataFolder(disk, folder);
-    const leader = new TestMachine();
+    leader = new TestMachine();
     for (let i = 0; i < 5; i++) leader.put(`k${String(i)}`, "of the leader");
     const source: Replica = { machine: leader.machine, store: new MemoryStore(), storeFolder: "", confState };
     const flusher = new StoreFlusher(source, new ManualClock(), rethrow);
@@ -71,11 +73,14 @@ describe("a received snapshot", () => {
       clock,
       logger,
     };
-    const taken = await new SnapshotSource(options).take();
-    index = taken.position.index;
-    const pieces: Uint8Array[] = [];
-    for await (const piece of taken.read()) pieces.push(piece.slice());
-    database = Buffer.concat(pieces);
+    takeSnapshot = async () => {
+      const taken = await new SnapshotSource(options).take();
+      index = taken.position.index;
+      const pieces: Uint8Array[] = [];
+      for await (const piece of taken.read()) pieces.push(piece.slice());
+      database = Buffer.concat(pieces);
+    };
+    await takeSnapshot();
 
     const stores = storesOn(disk);
     closed = stores.closed;
@@ -90,6 +95,7 @@ describe("a received snapshot", () => {
       openStore: stores.open,
       mark: { selfId: 1n, clusterId: 2n, log: 3n },
       machine: MACHINE_OPTIONS,
+      workQueue: options.workQueue,
       readers: [pins],
       onFailure: rethrow,
     });
@@ -117,6 +123,15 @@ describe("a received snapshot", () => {
       `store-${index.toString(16).padStart(16, "0")}`,
     ]);
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
+  });
+
+  test.each([true, false])("keeps memory as the cause of an alarm only if it has the alarm (%s)", async (hasAlarm) => {
+    if (hasAlarm) leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
+    await takeSnapshot();
+    replica.machine.indexMemory.setCausedAlarm(true);
+    installer.take(index, await installer.receive(metadata(), body()));
+    await install();
+    expect(replica.machine.indexMemory.hasCausedAlarm).toBe(hasAlarm);
   });
 
   test("is whole even if the same one comes twice at the same time, and one of them is not wanted", async () => {

@@ -14,7 +14,7 @@ function failing(meanwhile: (parts: { replica: { store: object }; flusher: { isS
     throw CLOSED;
   };
   const replica = { machine: new TestMachine().machine, store: { compact } };
-  const flusher = { flush: () => Promise.resolve(), isStopped: false };
+  const flusher = { flush: () => Promise.resolve(), flushForRequest: () => Promise.resolve(), isStopped: false };
   return new Defragmenter({ replica, flusher, clock: new ManualClock(), logger: silentLogger } as never).run();
 }
 
@@ -34,7 +34,7 @@ test("a failure is reported for ten minutes, or until a defragmentation succeeds
   const clock = new ManualClock();
   const store = { compact: (): Promise<void> => Promise.reject(CLOSED) };
   const replica = { machine: new TestMachine().machine, store };
-  const flusher = { flush: () => Promise.resolve(), isStopped: false };
+  const flusher = { flush: () => Promise.resolve(), flushForRequest: () => Promise.resolve(), isStopped: false };
   const defragmenter = new Defragmenter({ replica, flusher, clock, logger: silentLogger } as never);
   await expect(defragmenter.run()).rejects.toBe(CLOSED);
   clock.advance(599_000);

@@ -1,0 +1,114 @@
+import { must } from "../base/assert.ts";
+import type { Slices } from "../base/slices.ts";
+import { BLOCK_KEYS, type ColumnPages } from "./column-page.ts";
+import { FIXED_BLOCK_BYTES, KeyBlock } from "./key-block.ts";
+import { FIXED_PAST_BYTES } from "./past-versions.ts";
+
+/** How many blocks one slice visits. */
+const SLICE_BLOCKS = 64;
+/** The planner keeps its figures for this many keys. It is a power of two, and more than a block holds. */
+const WINDOW = 2 * BLOCK_KEYS;
+const MASK = WINDOW - 1;
+
+/**
+ * Moves the keys of a chain of blocks into the chain that takes the least memory, and returns the new blocks in order.
+ * Every index with the same keys and versions is also such a chain, so none is smaller, whatever order its keys came in.
+ * Each old block is released as soon as its keys have moved.
+ */
+export function* packBlocks(first: KeyBlock, pages: ColumnPages): Slices<KeyBlock[]> {
+  const packed: KeyBlock[] = [];
+  let source: KeyBlock | undefined = first;
+  let position = 0;
+  for (const size of yield* cheapestSizes(first)) {
+    const sources: KeyBlock[] = [];
+    const slots = new Uint8Array(size);
+    const emptied: KeyBlock[] = [];
+    while (sources.length < size) {
+      const block: KeyBlock = must(source, "the planned blocks hold exactly the keys of the chain");
+      slots[sources.length] = block.slotAt(position++);
+      sources.push(block);
+      if (position < block.count) continue;
+      emptied.push(block);
+      source = block.next;
+      position = 0;
+    }
+    packed.push(KeyBlock.packed(pages, packed.at(-1), sources, slots));
+    for (const block of emptied) block.discard();
+    if (packed.length % SLICE_BLOCKS === 0) yield;
+  }
+  return packed;
+}
+
+/** The number of keys in each block of the cheapest chain. */
+function* cheapestSizes(first: KeyBlock): Slices<number[]> {
+  let keys = 0;
+  for (let block: KeyBlock | undefined = first; block; block = block.next) keys += block.count;
+  const planner = new Planner(keys);
+  let blocks = 0;
+  for (let block: KeyBlock | undefined = first; block; block = block.next) {
+    for (let position = 0; position < block.count; position++) {
+      const slot = block.slotAt(position);
+      const { past } = block;
+      planner.add(block.sharedWithPrevious(position), past?.narrowBytes(slot) ?? 0, past?.needsWide(slot) ?? false);
+    }
+    if (++blocks % SLICE_BLOCKS === 0) yield;
+  }
+  return planner.sizes();
+}
+
+/**
+ * Finds the cheapest way to cut a sequence of keys into blocks, by dynamic programming. The costs leave out what every
+ * chain pays alike: the full length of each key, and its history at 32 bits.
+ */
+class Planner {
+  /** For each key: the size of the last block of the cheapest chain that ends with it. */
+  readonly #lastSizes: Uint8Array;
+  /** For each recent key: the cost of the cheapest chain before it, plus the separator of a block that begins with it. */
+  readonly #startCosts = new Float64Array(WINDOW);
+  /** For each recent key: how many bytes it shares with the key before. */
+  readonly #shared = new Float64Array(WINDOW);
+  /** For each recent key: the history of all keys before it. */
+  readonly #pastBefore = new Float64Array(WINDOW);
+  #keys = 0;
+  #cost = 0;
+  #pastBytes = 0;
+  #lastWide = -1;
+
+  constructor(keys: number) {
+    this.#lastSizes = new Uint8Array(keys);
+  }
+
+  add(sharedLength: number, pastBytes: number, isWide: boolean): void {
+    const [startCosts, shared, pastBefore] = [this.#startCosts, this.#shared, this.#pastBefore];
+    const last = this.#keys++;
+    startCosts[last & MASK] = this.#cost + sharedLength;
+    shared[last & MASK] = sharedLength;
+    pastBefore[last & MASK] = this.#pastBytes;
+    const allPastBytes = (this.#pastBytes += pastBytes);
+    if (isWide) this.#lastWide = last;
+    const lastWide = this.#lastWide;
+    let prefixLength = Number.MAX_SAFE_INTEGER;
+    let least = Infinity;
+    let bestStart = last;
+    for (let start = last, end = Math.max(0, last - BLOCK_KEYS + 1); start >= end; start--) {
+      const at = start & MASK;
+      let cost = (startCosts[at] as number) - (last - start) * prefixLength;
+      const blockPastBytes = allPastBytes - (pastBefore[at] as number);
+      // One wide number doubles the history of the whole block.
+      if (blockPastBytes > 0) cost += FIXED_PAST_BYTES + (lastWide >= start ? blockPastBytes : 0);
+      if (cost < least) {
+        least = cost;
+        bestStart = start;
+      }
+      if ((shared[at] as number) < prefixLength) prefixLength = shared[at] as number;
+    }
+    this.#cost = least + FIXED_BLOCK_BYTES + 1;
+    this.#lastSizes[last] = last - bestStart + 1;
+  }
+
+  sizes(): number[] {
+    const sizes: number[] = [];
+    for (let end = this.#keys; end > 0; end -= must(sizes.at(-1))) sizes.push(this.#lastSizes[end - 1] as number);
+    return sizes.toReversed();
+  }
+}

@@ -1,0 +1,207 @@
+import { expect, test } from "vitest";
+import { writeAs } from "../../../server/api/write.ts";
+import { must } from "../../../server/base/assert.ts";
+import { DomainError } from "../../../server/base/domain-error.ts";
+import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import type { NodeConfig } from "../../../server/node/node-options.ts";
+import type { Node } from "../../../server/node/node.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
+import type { Command } from "../../../server/replica/command.ts";
+import { MEMBER_ITSELF } from "../../../server/replica/proposals.ts";
+import { flushLimits } from "../../../server/replica/store/flush-limits.ts";
+import { bytes } from "../../support/test-machine.ts";
+import { drawCircumstances } from "./circumstances.ts";
+import { SimulatedMember } from "./simulated-member.ts";
+import { SimulatedNetwork } from "./simulated-network.ts";
+import { VirtualTime } from "./virtual-time.ts";
+
+const LIMITS = {
+  quota: { quotaBytes: 200_000 },
+  memory: { dataMemoryBytes: 64 * 1024 },
+} satisfies Record<string, Partial<NodeConfig>>;
+
+/** Members that flush rarely, so that a crash makes them replay much of their log. */
+class SmallCluster {
+  readonly members: readonly SimulatedMember[];
+  readonly #time = new VirtualTime();
+  #failure: unknown;
+
+  constructor(size: number, random: Random, config: Partial<NodeConfig>) {
+    const time = this.#time;
+    const world = {
+      time,
+      random,
+      network: new SimulatedNetwork(time, random),
+      planted: {},
+      circumstances: { ...drawCircumstances(random), snapshotCount: 10_000, walSegmentBytes: 1 << 20 },
+      config: { flushLimits: flushLimits(10_000, 100_000), ...config },
+      onLog: () => undefined,
+      onStarted: () => undefined,
+      onFatal: (_: unknown, error: unknown) => (this.#failure ??= error),
+    };
+    const all = Array.from({ length: size }, (_, n) => ({ name: `m${n}`, peerUrls: [`http://m${n}:2380`] }));
+    this.members = all.map(
+      ({ name, peerUrls }) =>
+        new SimulatedMember({ name, peerUrl: peerUrls[0]!, world, cluster: () => all, clusterState: "new" }),
+    );
+  }
+
+  node(at = 0): Node {
+    return must(this.members[at]?.node);
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.#time.run(this.#time.nowMs + ms, () => {
+      if (this.#failure !== undefined) throw this.#failure;
+    });
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    for (let ms = 0; !isDone(); ms += 2) {
+      expect(ms).toBeLessThan(60_000);
+      await this.pass(2);
+    }
+  }
+
+  async done<T>(work: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([work]).then(() => (isSettled = true));
+    await this.until(() => isSettled);
+    return work;
+  }
+
+  async start(): Promise<void> {
+    for (const member of this.members) member.start();
+    await this.until(() => this.members.every(({ node }) => (node?.raftStatus.leader ?? 0n) !== 0n));
+  }
+
+  /** Resolves with the fault of a client's write, or with undefined if it succeeds. */
+  async write(command: Command, at = 0): Promise<string | undefined> {
+    try {
+      await this.done(writeAs(this.node(at), undefined, MEMBER_ITSELF, command));
+      return undefined;
+    } catch (error) {
+      if (error instanceof DomainError) return error.fault;
+      throw error;
+    }
+  }
+
+  async compact(): Promise<void> {
+    const revision = this.node().machine.mvcc.currentRevision;
+    await this.write({ compaction: { revision: BigInt(revision) } });
+    await this.done(this.node().compactionFinished(revision));
+  }
+
+  async disarm(): Promise<void> {
+    await this.pass(100);
+    for (const { memberID, alarm } of this.alarms())
+      await this.write({ alarm: { action: AlarmAction.DEACTIVATE, memberID, alarm } });
+  }
+
+  /** Writes until the cluster refuses. */
+  async fill(random: Random): Promise<void> {
+    let fault: string | undefined;
+    while (fault === undefined) fault = await this.write(randomPut(random));
+    expect(fault).toBe("no-space");
+  }
+
+  async deleteAll(): Promise<void> {
+    await this.write({ deleteRange: { key: bytes("/"), rangeEnd: bytes("0") } });
+    // A compaction keeps the deletions of its own revision.
+    await this.write({ deleteRange: { key: bytes("last") } });
+  }
+
+  alarms() {
+    return this.node().machine.alarms.list(AlarmType.NONE);
+  }
+}
+
+const LAST: Command = { put: { key: bytes("last") } };
+
+function randomPut(random: Random, keys = 1e9): Command {
+  return { put: { key: bytes(`/${random.below(keys)}`.padEnd(500, "k")), value: new Uint8Array(3000) } };
+}
+
+const CASES = (["quota", "memory"] as const).flatMap((limit) => [1, 2, 3].map((seed) => ({ limit, seed })));
+
+test.each(CASES)("a crash undoes no acknowledged call near the $limit limit (seed $seed)", async ({ limit, seed }) => {
+  const random = seededRandom(seed);
+  const cluster = new SmallCluster(1, random, LIMITS[limit]);
+  await cluster.start();
+  const observe = () => {
+    const { sizes, mvcc, indexMemory } = cluster.node().machine;
+    const { currentRevision, compactRevision, keyCount } = mvcc;
+    const [alarms, isMemory] = [cluster.alarms(), indexMemory.hasCausedAlarm];
+    return { currentRevision, compactRevision, keyCount, alarms, isMemory, dbSize: sizes.dbSize };
+  };
+  const remedy = [
+    () => cluster.write(LAST).then(() => cluster.fill(random)),
+    () => cluster.deleteAll(),
+    () => cluster.compact(),
+    () => cluster.done(cluster.node().defragment()),
+    () => cluster.disarm(),
+  ];
+  for (const [at, step] of [...remedy, ...remedy].entries()) {
+    await step();
+    if (step !== remedy.at(-1) && (at < remedy.length || random.below(2) === 0)) continue;
+    await cluster.pass(100);
+    const before = observe();
+    if (random.below(2) === 0) cluster.members[0]!.kill();
+    else cluster.members[0]!.cutPower();
+    await cluster.start();
+    await cluster.pass(1000);
+    expect(observe()).toEqual(before);
+  }
+  expect(await cluster.write(LAST)).toBeUndefined();
+});
+
+test.each(CASES)(
+  "a member that catches up blocks no writer at the $limit limit (seed $seed)",
+  async ({ limit, seed }) => {
+    const random = seededRandom(seed);
+    const cluster = new SmallCluster(3, random, { ...LIMITS[limit], compactionPauseMs: 200 });
+    await cluster.start();
+    await cluster.done(cluster.node(2).published);
+    cluster.members[2]!.kill();
+    await cluster.pass(4000);
+    for (let round = 0; round < 6; round++) {
+      for (let n = 0; n < 25; n++) expect(await cluster.write(randomPut(random))).toBeUndefined();
+      await cluster.write(LAST);
+      await cluster.deleteAll();
+      await cluster.compact();
+      await cluster.pass(500);
+    }
+    await cluster.start();
+    for (let n = 0; n < 20; n++) expect(await cluster.write(randomPut(random, 3), n % 2 === 0 ? 2 : 0)).toBeUndefined();
+    await cluster.pass(5000);
+    expect(cluster.alarms()).toEqual([]);
+    expect(cluster.node(2).machine.sizes.dbSize).toBeLessThanOrEqual(cluster.node().machine.sizes.dbSize);
+  },
+);
+
+test("a member that catches up does not raise an alarm that the cluster has already resolved", async () => {
+  const random = seededRandom(1);
+  const cluster = new SmallCluster(3, random, LIMITS.memory);
+  await cluster.start();
+  cluster.members[2]!.kill();
+  await cluster.pass(4000);
+  await cluster.write(LAST);
+  // A proposal skips the check of the member that makes it, so the log holds a write that did not fit.
+  while ((await cluster.done(cluster.node().propose(randomPut(random)))).fault === undefined);
+  await cluster.deleteAll();
+  await cluster.compact();
+  await cluster.pass(1000);
+  await cluster.disarm();
+  await cluster.start();
+  await cluster.pass(5000);
+  expect(cluster.alarms()).toEqual([]);
+});
+
+test("a member that stays over its quota raises the alarm, although no client writes through it", async () => {
+  const random = seededRandom(1);
+  const cluster = new SmallCluster(3, random, LIMITS.quota);
+  await cluster.start();
+  for (let n = 0; n < 60; n++) await cluster.done(cluster.node().propose(randomPut(random)));
+  await cluster.pass(1000);
+  expect(cluster.alarms().map(({ memberID }) => memberID)).toContain(cluster.node(1).selfId);
+});

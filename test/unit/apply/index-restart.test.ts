@@ -1,0 +1,128 @@
+import { expect, test } from "vitest";
+import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { atOnce } from "../../../server/base/slices.ts";
+import { IndexSaver } from "../../../server/replica/store/index-saver.ts";
+import { StoreFlusher } from "../../../server/replica/store/store-flusher.ts";
+import { StateMachine } from "../../../server/apply/state-machine.ts";
+import { SLICED_WORK } from "../../../server/scheduling/limits.ts";
+import { WorkQueue } from "../../../server/scheduling/work-queue.ts";
+import { loadStore } from "../../../server/volume/load-store.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { MemoryStore } from "../../support/memory-store.ts";
+import { silentLogger } from "../../support/peer-member.ts";
+import { bytes, MACHINE_OPTIONS, TestMachine } from "../../support/test-machine.ts";
+
+type Shape = (random: Random, n: number) => string;
+
+function hex(random: Random, length: number): string {
+  return Array.from({ length }, () => random.below(16).toString(16)).join("");
+}
+
+const SHAPES = {
+  "long random": (random) => `/jobs/${hex(random, 64)}`,
+  "short random": (random) => hex(random, 8),
+  ascending: (random, n) => `/log/${String(n).padStart(7, "0")}${hex(random, 20)}`,
+  descending: (_, n) => `/stack/${String(1e7 - n)}`,
+  "few and overwritten": (random) => `/nodes/${String(random.below(200))}`,
+  "grouped under long prefixes": (random) => `/${String(random.below(40)).repeat(150)}/${hex(random, 4)}`,
+  "prefixes of each other": (random) => "x".repeat(1 + random.below(400)),
+} satisfies Record<string, Shape>;
+
+function put({ machine }: TestMachine, keys: readonly string[], lease = 0n): void {
+  const txn = machine.mvcc.beginWrite();
+  for (const key of new Set(keys)) txn.put(bytes(key), new Uint8Array(), lease);
+  const slices = machine.mvcc.commit(txn);
+  if (slices) atOnce(slices);
+}
+
+function onFailure(error: unknown): never {
+  throw error;
+}
+
+function histories({ mvcc }: StateMachine): string {
+  const keys: unknown[] = [];
+  mvcc.index.scan({ from: "", to: undefined, isSingle: false }, Infinity, (history) => {
+    keys.push([history.key, mvcc.index.get(history.key)?.versionsBetween(0, Infinity)]);
+  });
+  return JSON.stringify(keys);
+}
+
+/** A member that writes, deletes and compacts at random, and saves its index now and then. */
+async function randomMember(random: Random): Promise<{ member: TestMachine; store: MemoryStore }> {
+  const member = new TestMachine();
+  const [store, clock] = [new MemoryStore(), new ManualClock()];
+  const replica = { machine: member.machine, store, storeFolder: "", confState: undefined as never };
+  const flusher = new StoreFlusher(replica, clock, onFailure);
+  const workQueue = new WorkQueue(clock, SLICED_WORK);
+  const saver = new IndexSaver({
+    replica,
+    flusher,
+    workQueue,
+    clock,
+    onFailure,
+    logger: silentLogger,
+    leastRecords: 200,
+  });
+  const all: readonly Shape[] = Object.values(SHAPES);
+  const shapes = Array.from({ length: 1 + random.below(3) }, () => all[random.below(all.length)]!);
+  const keys: string[] = [];
+  const anyKey = (): string => keys[random.below(keys.length)]!;
+  member.apply({ leaseGrant: { ID: 1n, TTL: 60n } });
+  for (let step = 0, steps = 3 + random.below(25); step < steps; step++) {
+    const kind = step === 0 ? 0 : random.below(10);
+    if (kind < 6) {
+      const shape = shapes[random.below(shapes.length)]!;
+      const fresh = Array.from({ length: 1 + random.below(200) }, (_, n) => shape(random, keys.length + n));
+      keys.push(...fresh);
+      put(member, fresh, kind === 1 ? 1n : 0n);
+    } else if (kind === 6) for (let left = random.below(100); left > 0; left--) member.delete(anyKey());
+    else if (kind === 7) member.delete(anyKey(), anyKey());
+    else if (kind === 8) put(member, Array.from({ length: random.below(200) }, anyKey));
+    else {
+      const { mvcc } = member.machine;
+      member.apply({ compaction: { revision: BigInt(1 + random.below(mvcc.currentRevision)) } });
+      for (const job of mvcc.compactionJobs) {
+        for (const rows of mvcc.compactionSlices(job)) mvcc.deleteRows(rows);
+        mvcc.finishCompaction(job);
+      }
+    }
+    clock.advance(10_000);
+    saver.onApplied();
+    for (let turns = 0; turns < 10; turns++) await new Promise(setImmediate);
+  }
+  saver.stop();
+  await flusher.stop();
+  return { member, store };
+}
+
+test.each(Array.from({ length: 25 }, (_, seed) => seed))(
+  "neither a restart nor a snapshot makes the index count for more (seed %i)",
+  async (seed) => {
+    const { member, store } = await randomMember(seededRandom(seed));
+    const restarted = new StateMachine(MACHINE_OPTIONS);
+    await loadStore(store, restarted);
+    // A snapshot has the rows of etcd's buckets, and so no saved index.
+    const rows = await store.scan({ from: Uint8Array.of(0x10), to: undefined }).next(Infinity);
+    const installed = new TestMachine({}, rows).machine;
+    for (const loaded of [restarted, installed]) {
+      expect(loaded.mvcc.index.bytes).toBeLessThanOrEqual(member.machine.mvcc.index.bytes);
+      expect(loaded.indexMemory.bytes).toBeLessThanOrEqual(member.machine.indexMemory.bytes);
+      expect(histories(loaded)).toBe(histories(member.machine));
+    }
+  },
+);
+
+test.each(["long random", "short random", "ascending"] as const)(
+  "after a restart, further %s keys count as they would have without it, or for less",
+  (name) => {
+    const random = seededRandom(1);
+    const keys = Array.from({ length: 12_000 }, (_, n) => SHAPES[name](random, n));
+    const running = new TestMachine();
+    put(running, keys.slice(0, 10_000));
+    const restarted = running.restarted();
+    for (let n = 10_000; n < keys.length; n += 100) {
+      for (const member of [running, restarted]) put(member, keys.slice(n, n + 100));
+      expect(restarted.machine.indexMemory.bytes).toBeLessThan(running.machine.indexMemory.bytes * 1.02);
+    }
+  },
+);
