@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { status, type ServiceError } from "@grpc/grpc-js";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
@@ -11,8 +12,9 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const HELP = `npm run suite -- memory-limit [options]
 
-Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, deletes all keys in the largest
-ranges that the member accepts, compacts, and writes again. The kernel must never kill the member. Needs root and cgroup v1.
+Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, takes a snapshot, lists, compacts
+and defragments. It deletes all keys in the largest ranges that the member accepts, compacts, and writes again. Last, it restarts a
+member that random keys have nearly filled, which must stay writable. The kernel must never kill a member. Needs root and cgroup v1.
 
   --mib N        the memory limit (default 256)
   --key-bytes N  the length of a key (default 45)
@@ -39,35 +41,79 @@ const TIMEOUT_MS = 120_000;
 const VALUE = new Uint8Array(64);
 const verdicts = new Verdicts();
 
-await verdicts.conclude(() =>
-  withMember(Number(values.mib), async (member) => {
-    await restart(member);
-    const keys = await fill(member);
-    await waitUntil("the metric names memory", async () => (await metric(member, "alarm")) === 1 || undefined);
-    await member.logged("the key index has reached its memory limit");
-    await passed(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
+await verdicts.conclude(async () => {
+  await withMember(Number(values.mib), recoverFromNoSpace);
+  await withMember(Number(values.mib), restartNearTheLimit);
+});
 
-    await member.stop();
-    if (Number(values.mib) >= 2 * SMALLEST_MIB) await startsWithTooLittle(member.dataDir);
-    await restart(member);
-    verdicts.check((await metric(member, "alarm")) === 1, "the metric names memory after a restart");
+async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
+  await restart(member);
+  const keys = await fill(member);
+  await waitUntil("the metric names memory", async () => (await metric(member, "alarm")) === 1 || undefined);
+  await member.logged("the key index has reached its memory limit");
+  await passed(member, `the log and the metric name memory as the cause of NOSPACE after ${keys} keys`);
 
-    await deleteBelow(member, keys);
-    await restart(member);
-    await passed(member, "the member starts after a crash during the largest deletion");
-    let requests = 2;
-    while (!(await deleteBelow(member, keys))) requests++;
-    await passed(member, `${requests} requests delete all keys`);
-    await restart(member);
-    await passed(member, "the member starts with every key deleted and nothing compacted");
+  await member.stop();
+  if (Number(values.mib) >= 2 * SMALLEST_MIB) await startsWithTooLittle(member.dataDir);
+  await restart(member);
+  verdicts.check((await metric(member, "alarm")) === 1, "the metric names memory after a restart");
 
-    await compactAndDisarm(member);
-    verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
-    await passed(member, "the member compacts");
-    const again = await fill(member);
-    verdicts.check(again > keys * 0.9, `the member takes ${again} keys again`);
-  }),
-);
+  await maintain(member);
+
+  await deleteBelow(member, keys);
+  await restart(member);
+  await passed(member, "the member starts after a crash during the largest deletion");
+  let requests = 2;
+  while (!(await deleteBelow(member, keys))) requests++;
+  await passed(member, `${requests} requests delete all keys`);
+  await restart(member);
+  await passed(member, "the member starts with every key deleted and nothing compacted");
+
+  await compactAndDisarm(member);
+  verdicts.check((await metric(member, "alarm")) === 0, "the metric is 0 after the alarm is disarmed");
+  await passed(member, "the member compacts");
+  const again = await fill(member);
+  verdicts.check(again > keys * 0.9, `the member takes ${again} keys again`);
+}
+
+async function restartNearTheLimit(member: ClusterMember): Promise<void> {
+  await restart(member);
+  const limit = await metric(member, "limit_bytes");
+  let keys = 0;
+  const putRandom = async (txns: number): Promise<void> => {
+    for (let n = 0; n < txns; n++) await putKeys(member, () => bytes(`/jobs/${hash("sha256", String(keys++))}`));
+  };
+  while ((await metric(member, "bytes")) < 0.96 * limit)
+    await Promise.all(Array.from({ length: WRITERS }, () => putRandom(5)));
+  const before = await metric(member, "bytes");
+  await passed(member, `${keys} random keys fill ${Math.round((100 * before) / limit)}% of the limit`);
+  await member.stop();
+  await restart(member);
+  verdicts.check((await metric(member, "bytes")) <= before, "the index counts for no more after a restart");
+  await putRandom(Math.floor(keys / 50 / KEYS_PER_TXN));
+  await passed(member, "the member takes 2% more keys");
+  await maintain(member);
+}
+
+/** The work that needs the most memory beside the index. */
+async function maintain(member: ClusterMember): Promise<void> {
+  const { client } = member;
+  for await (const _ of client.stream(Maintenance.method.snapshot, {}));
+  await passed(member, "the member sends a snapshot");
+  const list = await client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, TIMEOUT_MS).then(
+    () => "serves",
+    (error: unknown) => {
+      if ((error as ServiceError).code !== status.RESOURCE_EXHAUSTED) throw error;
+      return "refuses";
+    },
+  );
+  await passed(member, `the member ${list} a list of all keys`);
+  const { header } = await client.status();
+  await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
+  await passed(member, "the member compacts");
+  await client.call(Maintenance.method.defragment, {}, TIMEOUT_MS);
+  await passed(member, "the member defragments");
+}
 
 async function withMember(mib: number, run: (member: ClusterMember) => Promise<void>): Promise<void> {
   using cgroup = new MemoryCgroup(mib);
@@ -113,16 +159,14 @@ function keyOf(n: number): Uint8Array {
 }
 
 /** Writes keys until the member refuses, and returns how many were sent. */
-async function fill({ client }: ClusterMember): Promise<number> {
+async function fill(member: ClusterMember): Promise<number> {
+  const { client } = member;
   let keys = 0;
   const write = async (): Promise<void> => {
     try {
       for (;;) {
         const lease = values.leases ? (await client.call(Lease.method.leaseGrant, { TTL: 3600n }, TIMEOUT_MS)).ID : 0n;
-        const success = Array.from({ length: KEYS_PER_TXN }, () => ({
-          request: { case: "requestPut" as const, value: { key: keyOf(keys++), value: VALUE, lease } },
-        }));
-        await client.call(KV.method.txn, { success }, TIMEOUT_MS);
+        await putKeys(member, () => keyOf(keys++), lease);
       }
     } catch (error) {
       if (!String(error).includes("database space exceeded")) throw error;
@@ -130,6 +174,13 @@ async function fill({ client }: ClusterMember): Promise<number> {
   };
   await Promise.all(Array.from({ length: WRITERS }, write));
   return keys;
+}
+
+async function putKeys({ client }: ClusterMember, nextKey: () => Uint8Array, lease = 0n): Promise<void> {
+  const success = Array.from({ length: KEYS_PER_TXN }, () => ({
+    request: { case: "requestPut" as const, value: { key: nextKey(), value: VALUE, lease } },
+  }));
+  await client.call(KV.method.txn, { success }, TIMEOUT_MS);
 }
 
 /** Deletes as many keys as the member accepts in one request, and returns whether that was all of them. */
@@ -154,7 +205,7 @@ async function compactAndDisarm({ client }: ClusterMember): Promise<void> {
     await client.call(Maintenance.method.alarm, { action: AlarmAction.DEACTIVATE, memberID, alarm }, TIMEOUT_MS);
 }
 
-async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes"): Promise<number> {
+async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes" | "limit_bytes"): Promise<number> {
   const text = await (await fetch(`${clientUrl}/metrics`)).text();
   return Number(new RegExp(`^kvorum_index_memory_${name} (.+)$`, "m").exec(text)?.[1]);
 }

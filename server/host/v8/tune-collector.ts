@@ -3,8 +3,9 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { after } from "../../timers/after.ts";
-import { machineMemoryBytes } from "../machine-memory.ts";
+import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
 import { gcKind } from "./major-marking.ts";
+import { collectNearLimit } from "./memory-pressure.ts";
 
 /** How much the old generation may grow before it is collected: V8's own choice takes a third more memory, for no less CPU. */
 const HEAP_GROWING_PERCENT = 60;
@@ -35,6 +36,7 @@ export function tuneCollector(): void {
   // For `young-collection`. Only contexts that are made afterwards have the function.
   setFlagsFromString("--expose-gc");
   globalThis.gc ??= runInNewContext("gc") as NodeJS.GCFunction;
+  if (hasMemoryLimit()) collectNearLimit(machineMemoryBytes(), globalThis.gc);
 }
 
 /**

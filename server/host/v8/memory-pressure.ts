@@ -1,0 +1,66 @@
+import { readFileSync } from "node:fs";
+import { after } from "../../timers/after.ts";
+
+const MIB = 1024 * 1024;
+/** Garbage is collected once less than this is free: a part of the limit, and at least what one poll interval can allocate. */
+const HEADROOM_SHARE = 1 / 10;
+const MIN_HEADROOM_BYTES = 56 * MIB;
+const POLL_MS = 20;
+/** While less than half of the threshold is in use. */
+const RELAXED_POLL_MS = 200;
+/** After a collection, the next one waits this many times as long as it took. */
+const REST_FACTOR = 4;
+
+/**
+ * Decides when a process is so close to its memory limit that all garbage must go. V8 schedules collections by the size of
+ * its heap, and knows nothing of the limit. The garbage of one large request would otherwise still be there during the next.
+ */
+export class MemoryPressure {
+  readonly #limitBytes: number;
+  readonly #thresholdBytes: number;
+  /** The lowest use since the last collection. */
+  #floorBytes = 0;
+
+  constructor(limitBytes: number) {
+    this.#limitBytes = limitBytes;
+    this.#thresholdBytes =
+      limitBytes - Math.min(limitBytes / 3, Math.max(MIN_HEADROOM_BYTES, limitBytes * HEADROOM_SHARE));
+  }
+
+  /** Whether to collect now. If a collection freed too little, the next one comes when half of the remaining room is used. */
+  isDue(usedBytes: number): boolean {
+    this.#floorBytes = Math.min(this.#floorBytes, usedBytes);
+    if (usedBytes <= Math.max(this.#thresholdBytes, (this.#floorBytes + this.#limitBytes) / 2)) return false;
+    this.#floorBytes = usedBytes;
+    return true;
+  }
+
+  pollMs(usedBytes: number): number {
+    return usedBytes < this.#thresholdBytes / 2 ? RELAXED_POLL_MS : POLL_MS;
+  }
+}
+
+/** Runs a major collection whenever the process nears a container's limit. Does nothing on a system without /proc. */
+export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): void {
+  const pressure = new MemoryPressure(limitBytes);
+  const poll = (): void => {
+    const usedBytes = anonymousBytes();
+    if (usedBytes === undefined) return;
+    const startMs = performance.now();
+    // Only this flavor returns the heap's empty pages to the kernel at once.
+    if (pressure.isDue(usedBytes)) gc({ type: "major", execution: "sync", flavor: "last-resort" });
+    const restMs = (performance.now() - startMs) * REST_FACTOR;
+    after(Math.max(restMs, pressure.pollMs(usedBytes)), poll, { keepsAlive: false });
+  };
+  poll();
+}
+
+/** The resident memory that the kernel cannot reclaim. The rest is mapped files, such as LevelDB's tables. */
+function anonymousBytes(): number | undefined {
+  try {
+    return Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0) * 1024;
+  } catch (error) {
+    // A process that has run out of file descriptors tries again at the next poll.
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? undefined : 0;
+  }
+}

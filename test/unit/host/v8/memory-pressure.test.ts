@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { MemoryPressure } from "../../../../server/host/v8/memory-pressure.ts";
+
+const MIB = 2 ** 20;
+
+/** The uses, in MiB, at which a process with this limit collects. */
+function collections(limitMib: number, usesMib: readonly number[]): number[] {
+  const pressure = new MemoryPressure(limitMib * MIB);
+  return usesMib.filter((mib) => pressure.isDue(mib * MIB));
+}
+
+test("garbage is collected only near the limit", () => {
+  expect(collections(256, [100, 199, 201])).toEqual([201]);
+  expect(collections(2048, [1800, 1850])).toEqual([1850]);
+});
+
+test("memory that a collection did not free causes no further one until half of the rest is used", () => {
+  expect(collections(256, [210, 210, 230, 234, 234, 246])).toEqual([210, 234, 246]);
+});
+
+test("once memory is free again, the first threshold applies again", () => {
+  expect(collections(256, [240, 130, 205])).toEqual([240, 205]);
+});
