@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import { STREAM_BYTES } from "../memory/limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import { remoteOf } from "../ports/guard-socket.ts";
 import type { CallContext } from "../rpc/service.ts";
 import { timeoutMsOf } from "../rpc/timeout-header.ts";
 
@@ -15,6 +16,8 @@ const METADATA_PREFIX = "grpc-metadata-";
 /** A call that came over HTTP. */
 export class GatewayCall implements CallContext, ResponseConsumer {
   readonly host: string;
+  /** The client's address and port, for the log. */
+  readonly remote: string;
   readonly connection: object;
   readonly memory: CallAccount;
   /** There is one answer at a time on a connection. */
@@ -28,16 +31,12 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   #isOver = false;
   readonly #hangUp: () => void;
 
-  constructor(
-    headers: IncomingHttpHeaders,
-    socket: Pick<Socket, "remoteAddress">,
-    memory: CallAccount,
-    hangUp: () => void,
-  ) {
+  constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, hangUp: () => void) {
     this.memory = memory;
     memory.keep(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
+    this.remote = remoteOf(socket);
     this.connection = socket;
     this.#hangUp = hangUp;
   }

@@ -3,6 +3,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import { BUG, Code, RpcError, type Status } from "../rpc/status.ts";
@@ -37,7 +38,7 @@ export interface JsonCallOptions {
   readonly guard: ClientGuard;
   readonly clock: Clock;
   readonly onCallStart?: ((method: BoundMethod, clientVersion: string | undefined) => void) | undefined;
-  readonly onCallEnd?: ((method: BoundMethod, code: Code, durationMs: number) => void) | undefined;
+  readonly onCallEnd?: ((method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void) | undefined;
 }
 
 type StreamMethod = Extract<BoundMethod, { readonly kind: "server_streaming" | "bidi_streaming" }>;
@@ -45,11 +46,13 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
 /** The answer to a unary call as JSON text. Rejects with an RpcError. */
 export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
-  return withStatus(method, exchange.call, options, async () => {
+  const record = new CallRecord(exchange.call.remote);
+  return withStatus(method, exchange.call, record, options, async () => {
     const { call } = exchange;
     const { memory } = call;
     const text = await firstOf(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.keep(bytes));
+    [record.request, record.requestBytes] = [request, text.length];
     await memory.roomToHandle(method);
     const response = await memory.handling(() => method.handle(request, call));
     // No pause if there is room: this answer has to be counted before the next one asks.
@@ -57,6 +60,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     if (room) await room;
     requireOpen(memory);
     const bytes = method.encode(response);
+    [record.response, record.responseBytes] = [response, bytes.length];
     memory.onEncoded(method, bytes.length);
     memory.reserve(bytes.length * call.copies);
     return encodedJson(method, bytes, call);
@@ -65,7 +69,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
 
 /** Runs a stream: `{"result": …}` for each answer. Rejects with an RpcError. */
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
-  return withStatus(method, exchange.call, options, async () => {
+  return withStatus(method, exchange.call, undefined, options, async () => {
     const { call } = exchange;
     const lines = new AnswerLines(method, exchange, call);
     const stream: StreamCall<unknown, unknown> = {
@@ -135,12 +139,13 @@ async function* decoded(
 async function withStatus<T>(
   method: BoundMethod,
   call: GatewayCall,
+  record: CallRecord | undefined,
   { guard, clock, onCallStart, onCallEnd }: JsonCallOptions,
   run: () => Promise<T>,
 ): Promise<T> {
   const startMs = performance.now();
   onCallStart?.(method, call.metadata("client-api-version"));
-  const end = (code: Code): void => onCallEnd?.(method, code, performance.now() - startMs);
+  const end = (code: Code): void => onCallEnd?.(method, code, performance.now() - startMs, record);
   const { timeoutMs } = call;
   const timedOut = Promise.withResolvers<never>();
   const deadline = timeoutMs === undefined ? undefined : clock.after(timeoutMs, timeOut);

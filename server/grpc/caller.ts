@@ -7,6 +7,8 @@ export interface Caller {
   readonly options: GrpcServerOptions;
   /** The address of its host. */
   readonly host: string;
+  /** Its address and port, for the log. */
+  readonly remote: string;
   /** The common name in the certificate that the client has shown; undefined: it has shown none. */
   peerCommonName(): string | undefined;
 }

@@ -4,6 +4,7 @@ import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import type { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext } from "../rpc/service.ts";
 import { BUG, Code, type Status } from "../rpc/status.ts";
@@ -36,6 +37,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
   isCancelled = false;
   protected readonly caller: Caller;
   protected readonly stream: HandledStream;
+  /** Only a unary call has one, from its request until its end. */
+  protected record: CallRecord | undefined;
   readonly #headers: RequestHeaders;
   readonly #deadline: RunningTimer | undefined;
   /** When the handler began; undefined: it has not. */
@@ -163,6 +166,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     const bytes = sharing?.own ?? this.method.encode(message);
     const length = bytes.length + (sharing?.shared.length ?? 0);
     if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
+    if (this.record) [this.record.response, this.record.responseBytes] = [message, length];
     options.onSent?.(this.method, length);
     if (!isLent(bytes)) options.onGarbage?.(sharing?.madeBytes ?? length);
     if (!this.#hasBegunAnswer) session.streams.respond(this.stream, ANSWER_HEADERS);
@@ -179,7 +183,9 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     this.#isEnded = true;
     this.#deadline?.cancel();
     const { session, options } = this.caller;
-    if (this.#startMs !== undefined) options.onCallEnd?.(this.method, status.code, performance.now() - this.#startMs);
+    if (this.#startMs !== undefined)
+      options.onCallEnd?.(this.method, status.code, performance.now() - this.#startMs, this.record);
+    this.record = undefined;
     session.streams.end(this.stream, this.#hasBegunAnswer ? trailersOf(status) : onlyStatus(status));
     session.flushSoon();
   }

@@ -20,6 +20,7 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
   readonly session: HandledSession;
   readonly options: GrpcServerOptions;
   readonly host: string;
+  readonly remote: string;
   /** Runs a task as this client's work. */
   readonly guarded: (task: () => void) => void;
   readonly #calls: CallTable;
@@ -36,8 +37,9 @@ export class GrpcConnection implements Caller, RequestEvents<RequestHandler> {
     this.options = options;
     // A socket that is closed does not know it any more.
     this.host = socket.remoteAddress ?? "";
+    this.remote = remoteOf(socket);
     this.#calls = calls;
-    const work = { name: `connection from ${remoteOf(socket)}`, fail: () => void socket.destroy() };
+    const work = { name: `connection from ${this.remote}`, fail: () => void socket.destroy() };
     this.guarded = (task) => options.guard.run(work, task);
     this.session = new Http2Session<RequestHandler>({ socket, limits, accounts, events: this, guarded: this.guarded });
   }

@@ -1,5 +1,6 @@
 import type { RequestListener } from "node:http";
 import type { ClientGuard } from "../ports/client-guard.ts";
+import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import type { Code } from "../rpc/status.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
@@ -25,7 +26,7 @@ export interface GrpcServerOptions {
   readonly guard: ClientGuard;
   /** `clientVersion` is what the client says of itself, if it does. */
   readonly onCallStart?: (method: BoundMethod, clientVersion: string | undefined) => void;
-  readonly onCallEnd?: (method: BoundMethod, code: Code, durationMs: number) => void;
+  readonly onCallEnd?: (method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void;
   /** A request of so many bytes has come. */
   readonly onReceived?: (method: BoundMethod, bytes: number) => void;
   /** A response of so many bytes is on its way: what it was made of is garbage soon. */

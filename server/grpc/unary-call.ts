@@ -1,5 +1,6 @@
 import { UNARY_CALL_BYTES } from "../memory/limits.ts";
 import { requestWork } from "../scheduling/request-work.ts";
+import { CallRecord } from "../rpc/call-record.ts";
 import { requestBytes, type BoundMethod, type Decoding } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type Calling, GrpcCall } from "./grpc-call.ts";
@@ -62,7 +63,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     if (request === undefined) return;
     const size = bytes.length <= TINY_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
     if (size > SMALL_REQUEST_BYTES) this.memory.keep(size);
-    this.begin(() => this.#answer(request));
+    this.#begin(request, bytes.length);
   }
 
   /** Decodes a large request in time slices. Its decoded size is charged to the client before the first yield. */
@@ -80,7 +81,13 @@ export class UnaryCall extends GrpcCall implements RequestHandler {
     } catch (error) {
       return this.refuse(error);
     }
-    const request = step.value;
+    this.#begin(step.value, bytes.length);
+  }
+
+  #begin(request: unknown, wireBytes: number): void {
+    this.record = new CallRecord(this.caller.remote);
+    this.record.request = request;
+    this.record.requestBytes = wireBytes;
     this.begin(() => this.#answer(request));
   }
 

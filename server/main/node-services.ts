@@ -9,8 +9,10 @@ import { callMetrics } from "../observability/call-metrics.ts";
 import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Tracer } from "../ports/tracer.ts";
+import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { maxMessageBytes } from "./listeners/client-port.ts";
+import { slowCallFields } from "./slow-requests.ts";
 
 /** All gRPC methods of a member. */
 export function nodeMethods(
@@ -40,11 +42,10 @@ export function callObservers(
     onCallStart: (method: BoundMethod, clientVersion: string | undefined): void => {
       calls.onStart(method, clientVersion);
     },
-    onCallEnd: (method: BoundMethod, code: number, durationMs: number): void => {
+    onCallEnd: (method: BoundMethod, code: number, durationMs: number, record?: CallRecord): void => {
       calls.onEnd(method, code, durationMs);
-      if (method.kind !== "unary" || durationMs <= config.warningUnaryRequestDurationMs) return;
-      const spent = `${durationMs.toFixed(3)}ms`;
-      logger.warn("request stats", { "time spent": spent, "response type": method.path, code });
+      if (record && durationMs > config.warningUnaryRequestDurationMs)
+        logger.warn("request stats", { ...slowCallFields(method, record, durationMs), code });
     },
     onReceived: (method: BoundMethod, bytes: number): void => {
       calls.onReceived(method, bytes);

@@ -31,6 +31,7 @@ import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
 import { peerServerName, withServerName } from "./listeners/peer-server-name.ts";
 import { peerClientTls, type PeerTlsSettings } from "./listeners/peer-tls.ts";
+import { slowApplyText } from "./slow-requests.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
 
 /** How long a connection to a peer may take, as in etcd: this, and the time of an election. */
@@ -152,10 +153,11 @@ function talliesOf({ warningApplyDurationMs }: Config, logger: Logger): NodeTall
   return new NodeTallies({
     nowMs: () => nodeClock.monotonicMs(),
     slowApplyMs: warningApplyDurationMs,
-    onSlowApply(operation, tookMs) {
+    onSlowApply(operation, tookMs, request) {
       const took = `${tookMs.toFixed(3)}ms`;
       const expected = `${String(warningApplyDurationMs)}ms`;
-      logger.warn("apply request took too long", { took, "expected-duration": expected, request: operation });
+      const text = slowApplyText(request) ?? operation;
+      logger.warn("apply request took too long", { took, "expected-duration": expected, request: text });
     },
   });
 }

@@ -1,6 +1,7 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
 import type { Fault } from "../base/domain-error.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
+import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { OperationDurations, operationName, type OperationTally } from "./operation-durations.ts";
 
 /** etcd's default for --warning-apply-duration. */
@@ -8,7 +9,7 @@ const SLOW_APPLY_MS = 100;
 const BOUNDS_S = doublingBounds(0.0001, 20);
 
 /** Hears of everything that took longer than --warning-apply-duration. */
-export type OnSlow = (operation: string, tookMs: number) => void;
+export type OnSlow = (operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest) => void;
 
 /** How long applying and reading took, by operation. */
 export class ApplyTallies {
@@ -29,12 +30,12 @@ export class ApplyTallies {
     const operation = operationName(request);
     // As etcd sees it: a revision that is compacted is an answer.
     this.#applied.observe(operation, fault === undefined || fault === "compacted", tookMs);
-    this.#judge(operation, tookMs);
+    this.#judge(operation, tookMs, request);
   }
 
-  onRange(isAnswered: boolean, tookMs: number): void {
+  onRange(request: RangeRequest, isAnswered: boolean, tookMs: number): void {
     (isAnswered ? this.rangeSucceeded : this.rangeFailed).observe(tookMs / 1000);
-    this.#judge("Range", tookMs);
+    this.#judge("Range", tookMs, request);
   }
 
   /** The operations that have been applied so far. */
@@ -42,9 +43,9 @@ export class ApplyTallies {
     return this.#applied.all;
   }
 
-  #judge(operation: string, tookMs: number): void {
+  #judge(operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest): void {
     if (tookMs <= this.#slowMs) return;
     this.slow++;
-    this.#onSlow(operation, tookMs);
+    this.#onSlow(operation, tookMs, request);
   }
 }

@@ -100,7 +100,7 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
   return observing(
     () => rangeNow(node, request, call),
     (isAnswered) => {
-      node.tallies.apply.onRange(isAnswered, node.clock.monotonicMs() - startMs);
+      node.tallies.apply.onRange(request, isAnswered, node.clock.monotonicMs() - startMs);
     },
   );
 }

@@ -75,7 +75,7 @@ async function sendPieces(node: Node, request: RangeRequest, call: RangeCall): P
     const pieces = new RangePieces(mvcc, mvcc, request);
     while (!pieces.isOver) {
       const { read } = await reads.run(pieces.next(), call);
-      const message = reads.run(messageOf(node, read), call);
+      const message = reads.run(messageOf(node, request, read), call);
       // Its failure is met when it is its turn.
       message.catch(() => undefined);
       // LevelDB reads this piece while the one before is put together and sent.
@@ -88,12 +88,12 @@ async function sendPieces(node: Node, request: RangeRequest, call: RangeCall): P
   }
 }
 
-function* messageOf(node: Node, read: Fetching<RangeAnswer>): Fetching<StreamedRange> {
+function* messageOf(node: Node, request: RangeRequest, read: Fetching<RangeAnswer>): Fetching<StreamedRange> {
   const startMs = node.clock.monotonicMs();
   const piece = yield* read;
   // Only the last one has a header.
   const message = new StreamedRange(piece.header ? completeHeader(node, piece) : piece);
   yield* message.encode();
-  node.tallies.apply.onRange(true, node.clock.monotonicMs() - startMs);
+  node.tallies.apply.onRange(request, true, node.clock.monotonicMs() - startMs);
   return message;
 }

@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/cluster.ts";
+import { Auth, Compare_CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "../../support/cluster.ts";
+import { bytes } from "../../support/etcd-client.ts";
 import type { LogRow } from "../../support/flag-row.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
@@ -27,12 +29,18 @@ const wordsOf = (release: "3.6" | "3.7"): string[] => Object.values(BY_ROW).flat
 
 /** The log of a member that takes puts, each of them too slowly, and is started again after a snapshot. */
 async function logOf(server: string): Promise<{ readonly lines: readonly Line[]; readonly id: bigint | undefined }> {
-  const flags = ["--snapshot-count=2", "--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns"];
+  const flags = [
+    "--snapshot-count=2",
+    "--bcrypt-cost=4",
+    "--warning-apply-duration=1ns",
+    "--warning-unary-request-duration=1ns",
+  ];
   const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
   const member = cluster.member(0);
   for (const value of ["1", "2", "3", "4"]) await member.client.put("a", value);
+  await sendEachKind(member);
   const id = (await member.client.status()).header?.memberId;
   await member.logged("saved snapshot");
   await member.stop();
@@ -40,6 +48,57 @@ async function logOf(server: string): Promise<{ readonly lines: readonly Line[];
   await member.stop();
   const texts = readFileSync(member.logPath, "utf8").split("\n");
   return { id, lines: texts.filter((text) => text.startsWith("{")).map((text) => JSON.parse(text) as Line) };
+}
+
+const SECRET = "secret value";
+
+async function sendEachKind({ client, clientUrl }: ClusterMember): Promise<void> {
+  const [key, value] = [Uint8Array.of(0x6b, 0x22, 0xff), bytes(SECRET)];
+  await client.call(KV.method.put, { key, value, prevKv: true });
+  await client.range({ key: bytes("a"), rangeEnd: bytes("z"), limit: 5n, keysOnly: true });
+  await client.call(KV.method.txn, {
+    compare: [{ key, target: Compare_CompareTarget.VALUE, targetUnion: { case: "value", value } }],
+    success: [{ request: { case: "requestPut", value: { key, value } } }],
+  });
+  await client.call(KV.method.deleteRange, { key });
+  await client.call(Auth.method.userAdd, { name: "user", password: SECRET });
+  await fetch(`${clientUrl}/v3/kv/range`, { method: "POST", body: JSON.stringify({ key: btoa("json") }) });
+}
+
+/** Go's text format differs from ours only in spaces. */
+function compact(text: unknown): string {
+  return String(text).replaceAll(/\s+/g, " ").replaceAll(" >", ">").trim();
+}
+
+/** Checks the warnings about the requests of `sendEachKind`. */
+function expectSlowRequests(lines: readonly Line[]): void {
+  const stats = lines.filter(({ msg }) => msg === "request stats");
+  const first = stats.findIndex((line) => String(line["request content"]).includes("prev_kv"));
+  const key = String.raw`key:"k\"\377"`;
+  const rows = stats.slice(first, first + 6);
+  expect(rows.map((line) => [line["request count"], line["response count"], compact(line["request content"])])).toEqual(
+    [
+      [1, 0, `${key} value_size:12 prev_kv:true`],
+      [0, 2, 'key:"a" range_end:"z" limit:5 keys_only:true'],
+      [
+        1,
+        0,
+        expect.stringContaining(
+          `compare:<target:VALUE ${key} value_size:12> success:<request_put:<${key} value_size:12>>`,
+        ),
+      ],
+      [0, 1, key],
+      [-1, -1, ""],
+      [0, 0, 'key:"json"'],
+    ],
+  );
+  for (const line of rows) expect(line["remote"]).toMatch(/^127\.0\.0\.1:[1-9]\d+$/);
+  expect(rows[0]).toMatchObject({ "request size": 21, "response size": expect.toSatisfy((size) => size > 0) });
+  const applied = lines
+    .filter(({ msg }) => msg === "apply request took too long")
+    .map((line) => compact(line["request"]));
+  expect(applied).toContainEqual(expect.stringContaining(`put:<${key} value_size:12 prev_kv:true>`));
+  expect(JSON.stringify(lines)).not.toContain(SECRET);
 }
 
 test.each([
@@ -53,6 +112,9 @@ test.each([
   const said = new Set([...Object.keys(start), ...lines.map(({ msg }) => msg)]);
   const known = [...IN_BOTH, ...wordsOf("3.6"), ...wordsOf("3.7")];
   expect(known.filter((words) => said.has(words))).toEqual([...IN_BOTH, ...wordsOf(release)]);
+
+  // etcd 3.7 prints the same requests with another protobuf library.
+  if (server !== "etcd-3.7") expectSlowRequests(lines);
 
   if (release === "3.6") return;
   const at = lines.findIndex(({ msg }) => msg === "constructed a snapshot from WAL record");

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
+import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { ApplyTallies } from "../../../server/replica/apply-tallies.ts";
 import { HeartbeatPace } from "../../../server/consensus/heartbeat-pace.ts";
 import { NodeTallies } from "../../../server/replica/node-tallies.ts";
@@ -34,10 +35,11 @@ describe("what was applied", () => {
 
 test("whoever asked hears of what was slow", () => {
   const heard: unknown[] = [];
-  const tallies = new ApplyTallies(100, (operation, tookMs) => heard.push([operation, tookMs]));
-  tallies.onRange(true, 100);
-  tallies.onRange(true, 101);
-  expect(heard).toEqual([["Range", 101]]);
+  const tallies = new ApplyTallies(100, (...slow) => heard.push(slow));
+  const request = create(RangeRequestSchema);
+  tallies.onRange(request, true, 100);
+  tallies.onRange(request, true, 101);
+  expect(heard).toEqual([["Range", 101, request]]);
 });
 
 describe("a member's tallies", () => {

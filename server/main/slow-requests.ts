@@ -1,0 +1,57 @@
+import type { Message } from "@bufbuild/protobuf";
+import type { LogFields } from "../ports/logger.ts";
+import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
+import {
+  RangeRequestSchema,
+  type DeleteRangeResponse,
+  type RangeRequest,
+  type RangeResponse,
+  type TxnRequest,
+  type TxnResponse,
+} from "../proto/gen/rpc_pb.js";
+import { requestText } from "../proto/request-text.ts";
+import type { CallRecord } from "../rpc/call-record.ts";
+import type { BoundMethod } from "../rpc/service.ts";
+
+type Counts = (request: unknown, response: unknown) => readonly [request: number, response: number];
+
+/** The methods whose requests are logged, with what etcd counts for each. The response of a failed call is undefined. */
+const COUNTS: Readonly<Record<string, Counts>> = {
+  "/etcdserverpb.KV/Range": (_, response) => [0, Number((response as RangeResponse | undefined)?.count ?? 0)],
+  "/etcdserverpb.KV/Put": () => [1, 0],
+  "/etcdserverpb.KV/DeleteRange": (_, response) => [
+    0,
+    Number((response as DeleteRangeResponse | undefined)?.deleted ?? 0),
+  ],
+  "/etcdserverpb.KV/Txn": (request, response) => {
+    if (response === undefined) return [0, 0];
+    return [(request as TxnRequest)[(response as TxnResponse).succeeded ? "success" : "failure"].length, 0];
+  },
+};
+
+/** The entries that hold no password and no token. */
+const DESCRIBED_ENTRIES = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
+
+/** The fields of etcd's line "request stats". As in etcd, other methods than those in `COUNTS` have -1 and no content. */
+export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs: number): LogFields {
+  const { remote, request, response } = call;
+  const counts = request === undefined ? undefined : COUNTS[method.path]?.(request, response);
+  return {
+    "start time": new Date(Date.now() - durationMs).toISOString(),
+    "time spent": `${durationMs.toFixed(3)}ms`,
+    remote,
+    "response type": method.path,
+    "request count": counts?.[0] ?? -1,
+    "request size": counts ? call.requestBytes : -1,
+    "response count": counts?.[1] ?? -1,
+    "response size": counts ? call.responseBytes : -1,
+    "request content": counts ? requestText(method.input, request as Message) : "",
+  };
+}
+
+/** Describes a read or an entry for the line "apply request took too long". Undefined if it could hold a secret. */
+export function slowApplyText(request: InternalRaftRequest | RangeRequest): string | undefined {
+  if (request.$typeName === "etcdserverpb.RangeRequest") return requestText(RangeRequestSchema, request);
+  const field = DESCRIBED_ENTRIES.find((name) => request[name] !== undefined);
+  return field && requestText(InternalRaftRequestSchema, { [field]: request[field] });
+}

@@ -1,0 +1,55 @@
+import type { DescField, DescMessage } from "@bufbuild/protobuf";
+
+/** The log truncates a field at this length, so the rest of a large request is not even visited. */
+const MAX_LENGTH = 1024;
+const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t", '"': '\\"', "\\": "\\\\" };
+
+/**
+ * Describes a key-value request for the log, in protobuf's text format, as etcd does. Each value is replaced by its size.
+ * Requests that can hold other secrets, such as passwords, must not be passed.
+ */
+export function requestText(schema: DescMessage, request: object): string {
+  let text = "";
+  for (const word of wordsOf(schema, request)) {
+    text += word;
+    if (text.length > MAX_LENGTH) break;
+  }
+  return text.trimEnd();
+}
+
+function* wordsOf(schema: DescMessage, message: object): Generator<string> {
+  for (const field of schema.fields) {
+    const value = valueOf(field, message as Readonly<Record<string, unknown>>);
+    if (value === undefined) continue;
+    if (field.message) {
+      for (const part of (Array.isArray(value) ? value : [value]) as readonly object[]) {
+        yield `${field.name}:<`;
+        yield* wordsOf(field.message, part);
+        yield "> ";
+      }
+    } else if (value instanceof Uint8Array) {
+      yield field.name === "value" ? `value_size:${value.length} ` : `${field.name}:"${escaped(value)}" `;
+    } else {
+      const scalar = value as number | bigint | boolean;
+      yield `${field.name}:${field.enum?.value[Number(scalar)]?.name ?? String(scalar)} `;
+    }
+  }
+}
+
+/** Undefined for a field that is not set. */
+function valueOf({ oneof, localName }: DescField, message: Readonly<Record<string, unknown>>): unknown {
+  if (oneof) {
+    const chosen = message[oneof.localName] as { readonly case?: string; readonly value?: unknown } | undefined;
+    return chosen?.case === localName ? chosen.value : undefined;
+  }
+  const value = message[localName];
+  return (value instanceof Uint8Array ? value.length > 0 : Boolean(value)) ? value : undefined;
+}
+
+function escaped(bytes: Uint8Array): string {
+  const characters = Array.from(bytes.subarray(0, MAX_LENGTH), (byte) => {
+    const character = String.fromCharCode(byte);
+    return ESCAPES[character] ?? (byte >= 0x20 && byte < 0x7f ? character : `\\${byte.toString(8).padStart(3, "0")}`);
+  });
+  return characters.join("");
+}
