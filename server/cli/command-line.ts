@@ -1,5 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { CommandError, explain, ExitCode } from "./command-error.ts";
+import { textRefusal } from "./raw-arguments.ts";
+import { outputFailure } from "./standard-output.ts";
 
 /**
  * How our tools meet the command line: errors are one line "Error: …" on standard error with etcd's exit codes, help
@@ -23,12 +25,19 @@ function prepare(command: Command): Command {
     .configureOutput({ writeErr: () => {}, outputError: () => {} });
 }
 
+/** Throws unless these arguments, and the variables with this prefix, are text. */
+export function requireText(args: readonly string[], variablePrefix: string): void {
+  const refusal = textRefusal(args, variablePrefix);
+  if (refusal !== undefined) throw new CommandError(refusal, ExitCode.badArguments);
+}
+
 /** Runs a tool to its end and sets the exit code. */
 export async function runTool(program: Command, args: readonly string[]): Promise<void> {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     // Whoever reads us has seen enough.
     if (error.code === "EPIPE") process.exit(0);
-    throw error;
+    process.stderr.write(`Error: ${outputFailure(error).message}\n`);
+    process.exit(ExitCode.error);
   });
   try {
     await program.parseAsync(args, { from: "user" });

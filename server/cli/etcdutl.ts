@@ -5,7 +5,8 @@ import { nodeDisk } from "../host/disk/node-disk.ts";
 import { BboltReader } from "../snapshot/bbolt-reader.ts";
 import { snapshotStatus } from "../snapshot/snapshot-file.ts";
 import { CommandError } from "./command-error.ts";
-import { onlyArgument, runTool, subcommand, toolCommand, withPlainSwitches } from "./command-line.ts";
+import { onlyArgument, requireText, runTool, subcommand, toolCommand, withPlainSwitches } from "./command-line.ts";
+import { rawArguments } from "./raw-arguments.ts";
 import { addCompletionCommand } from "./etcdutl-completion.ts";
 import { addDefragCommand } from "./etcdutl-defrag.ts";
 import { addHashKvCommand } from "./etcdutl-hashkv.ts";
@@ -19,7 +20,7 @@ const SWITCHES = ["skip-hash-check", "mark-compacted", "force"];
 
 /** The `etcdutl` command: etcd's tool for snapshot files, over Kvorum's data dirs. */
 export async function etcdutlMain(args: readonly string[]): Promise<void> {
-  const program = etcdutlCommand();
+  const program = etcdutlCommand().hook("preAction", () => requireText(rawArguments(args), "ETCD_"));
   await runTool(program, withPlainSwitches(withWholeNames(program, args), SWITCHES));
 }
 

@@ -3,14 +3,15 @@ import { KVORUM_VERSION } from "../base/versions.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
 import { dataFolder } from "../volume/data-folder.ts";
 import { walExists } from "../wal/wal.ts";
-import { addClientCommands } from "./client/client-commands.ts";
+import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts";
 import { withSwitchValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";
-import { onlyArgument, runTool, subcommand, toolCommand } from "./command-line.ts";
+import { onlyArgument, requireText, runTool, subcommand, toolCommand } from "./command-line.ts";
 import { startDemo } from "./demo-command.ts";
 import { addDevCommand } from "./dev/dev-command.ts";
 import { addMemberCommand } from "./member.ts";
 import { dumpLog, type DumpFormat } from "./dump-log.ts";
+import { rawArguments } from "./raw-arguments.ts";
 
 /** The subcommands of `kvorum`, apart from `etcd` and `etcdutl`, which `kvorum-main.ts` starts. */
 export async function kvorumMain(args: readonly string[]): Promise<void> {
@@ -30,7 +31,12 @@ export async function kvorumMain(args: readonly string[]): Promise<void> {
   addPassedOnCommand(program, "etcdutl", "inspect and restore snapshots and data directories, with etcdutl's commands");
   addMemberCommand(program);
   addDumpLogCommand(program);
-  await runTool(program, withSwitchValues(args));
+  const raw = rawArguments(args);
+  // The client's commands take keys and values as bytes, and check their other arguments themselves.
+  program.hook("preAction", (_, command) => {
+    if (!CLIENT_COMMANDS.includes(command.name())) requireText(raw, "ETCD_");
+  });
+  await runTool(program, withSwitchValues(raw));
 }
 
 /** Lists a command in the help. Its action runs only if a flag stands before the command. */

@@ -1,4 +1,5 @@
 import { writeSync } from "node:fs";
+import { CommandError, ExitCode } from "./command-error.ts";
 
 const STDOUT = 1;
 const CHUNK_BYTES = 64 * 1024;
@@ -23,13 +24,19 @@ export class StandardOutput {
   }
 }
 
+/** Explains a failed write to standard output, such as one to a full disk. */
+export function outputFailure(error: Error): CommandError {
+  const cause = /^E[A-Z]+: ([^,]+)/.exec(error.message)?.[1] ?? error.message;
+  return new CommandError(`cannot write to standard output: ${cause}`, ExitCode.error, { cause: error });
+}
+
 function writeAll(bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length;) {
     try {
       at += writeSync(STDOUT, bytes, at);
     } catch (error) {
       if (codeOf(error) === "EPIPE") process.exit(0);
-      if (codeOf(error) !== "EAGAIN") throw error;
+      if (codeOf(error) !== "EAGAIN") throw outputFailure(error as Error);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_WAIT_MS);
     }
   }

@@ -1,6 +1,11 @@
 /** What the launcher says of SIGHUP, which Node takes back into its own hands before anybody could look: `ignored`, or `default`. */
 const HANGUP_VARIABLE = "KVORUM_SIGHUP";
 
+/** Whether the process is known to have been started with SIGHUP ignored. */
+export function isUnderNohup(): boolean {
+  return process.env[HANGUP_VARIABLE] === "ignored";
+}
+
 /**
  * Runs once when the process is asked to stop; afterwards the signal acts as if nobody had caught it. As in
  * Go, a process that was started with SIGHUP ignored, by `nohup`, outlives its terminal. Without the launcher that is not

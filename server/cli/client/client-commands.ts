@@ -1,10 +1,13 @@
 import type { Command } from "commander";
-import type { ClientOptions } from "../../client/client.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
-import { onlyArgument, subcommand } from "../command-line.ts";
-import { clientOptions } from "./client-options.ts";
-import { addConnectionFlags, type ConnectionFlags } from "./connection-flags.ts";
+import { onlyArgument, requireText, subcommand } from "../command-line.ts";
+import { argumentBytes } from "../raw-arguments.ts";
+import { clientOptions, type CommandOptions } from "./client-options.ts";
+import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.ts";
 import type * as KeyRequests from "./key-requests.ts";
+import { refuseUnsupportedVariables } from "./unsupported-variables.ts";
+
+export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
 
 /** Loaded on use: `kvorum member` must not pay for grpc-js. */
 const requests = (): Promise<typeof KeyRequests> => import("./key-requests.ts");
@@ -18,7 +21,11 @@ const RANGE_COMMANDS = [
 /** Adds `put`, `get`, `del`, `watch` and `status`: a small client that prints what etcdctl prints. */
 export function addClientCommands(program: Command): void {
   addConnectionFlags(program);
-  const options = (): Promise<ClientOptions> => clientOptions(program.opts<ConnectionFlags>());
+  const options = (command: string): Promise<CommandOptions> => {
+    requireText(Object.values(program.opts<Record<string, string>>()), "ETCDCTL_");
+    refuseUnsupportedVariables(command);
+    return clientOptions(connectionFlags(program));
+  };
   clientCommand(program, "put")
     .description("write a key")
     .argument("<key>")
@@ -26,24 +33,36 @@ export function addClientCommands(program: Command): void {
     .action(async (key: string, value: string | undefined, _flags: unknown, command: Command) => {
       if (command.args.length > 2)
         throw new CommandError("put takes a key and a value: quote a value that has spaces", ExitCode.badArguments);
-      await (await requests()).put(await options(), key, value);
+      await (
+        await requests()
+      ).put(await options("put"), bytesOf(key), value === undefined ? undefined : bytesOf(value));
     });
   for (const [name, description] of RANGE_COMMANDS) {
     clientCommand(program, name)
       .description(description)
       .argument("<key>")
-      .option("--prefix", "all keys that begin with KEY")
-      .action(async (_key: string, { prefix = false }: { readonly prefix?: boolean }, command: Command) => {
-        const key = onlyArgument(command.args, name);
-        await (await requests())[name](await options(), { key, isPrefix: prefix });
+      .option("--prefix [=true]", "all keys that begin with KEY")
+      .action(async (_key: string, { prefix = "false" }: { readonly prefix?: string }, command: Command) => {
+        const keys = { key: bytesOf(onlyArgument(command.args, name)), isPrefix: isTrue("prefix", prefix) };
+        await (await requests())[name](await options(name), keys);
       });
   }
   clientCommand(program, "status")
     .description("print the state of each endpoint")
     .allowExcessArguments(false)
     .action(async () => {
-      await (await import("./endpoint-status.ts")).printStatus(await options());
+      await (await import("./endpoint-status.ts")).printStatus(await options("status"));
     });
+}
+
+function bytesOf(arg: string): Uint8Array {
+  const bytes = argumentBytes(arg);
+  if (bytes) return bytes;
+  throw new CommandError(
+    `the bytes of ${JSON.stringify(arg.toWellFormed())} are lost, because they may not be UTF-8: ` +
+      "run kvorum on Linux and not through npm or npx, or use etcdctl",
+    ExitCode.badArguments,
+  );
 }
 
 function clientCommand(program: Command, name: string): Command {

@@ -5,15 +5,25 @@ import { Writable } from "node:stream";
 import type { ClientTls } from "../../client/client-tls.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import type { UserLogin } from "../../client/login.ts";
+import { parseDuration } from "../../config/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
-import type { ConnectionFlags } from "./connection-flags.ts";
+import { DEFAULT_ENDPOINT, isTrue, type ConnectionFlags } from "./connection-flags.ts";
+
+/** A client's options, and how long each of its requests may take. */
+export interface CommandOptions extends ClientOptions {
+  readonly timeoutMs: number;
+}
+
+/** Node's timers end at 2³¹ ms, about 24 days. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The client's options for the flags. Reads the TLS files, and prompts for a missing password. */
-export async function clientOptions(flags: ConnectionFlags): Promise<ClientOptions> {
-  const endpoints = endpointsOf(flags.endpoints);
+export async function clientOptions(flags: ConnectionFlags): Promise<CommandOptions> {
+  const endpoints = endpointsOf(flags.endpoints ?? DEFAULT_ENDPOINT);
+  const timeoutMs = timeoutOf(flags.commandTimeout ?? "5s");
   const tls = tlsOf(flags);
   const user = await userOf(flags);
-  return { endpoints, ...(tls && { tls }), ...(user && { user }) };
+  return { endpoints, timeoutMs, ...(tls && { tls }), ...(user && { user }) };
 }
 
 function endpointsOf(list: string): readonly string[] {
@@ -23,6 +33,12 @@ function endpointsOf(list: string): readonly string[] {
   return endpoints;
 }
 
+function timeoutOf(text: string): number {
+  const parsed = parseDuration(text);
+  if (parsed.ok && parsed.value > 0) return Math.min(Math.ceil(parsed.value), MAX_TIMEOUT_MS);
+  throw badFlag(`--command-timeout takes a positive duration such as 30s, not "${text}"`);
+}
+
 function tlsOf({
   cacert,
   cert,
@@ -30,9 +46,13 @@ function tlsOf({
   insecureSkipTlsVerify,
   insecureTransport,
 }: ConnectionFlags): ClientTls | undefined {
+  // An unset shell variable must not turn TLS off.
+  for (const [flag, path] of Object.entries({ cacert, cert, key }))
+    if (path === "") throw badFlag(`--${flag} is empty: name a file, or leave the flag out`);
   if (!cert !== !key) throw badFlag("a client certificate needs both --cert and --key");
-  const isVerified = !isTrue("insecure-skip-tls-verify", insecureSkipTlsVerify || "false");
-  if (!cacert && !cert && isVerified && isTrue("insecure-transport", insecureTransport || "true")) return undefined;
+  const isVerified = !isTrue("insecure-skip-tls-verify", insecureSkipTlsVerify ?? "false");
+  const allowsPlain = isTrue("insecure-transport", insecureTransport ?? "true");
+  if (!cacert && !cert && isVerified && allowsPlain) return undefined;
   const ca = cacert ? readPem("cacert", cacert, (pem) => new X509Certificate(pem)).pem : undefined;
   if (!cert || !key) return { isVerified, ...(ca && { ca }) };
   const certificate = readPem("cert", cert, (pem) => new X509Certificate(pem));
@@ -55,11 +75,6 @@ function readPem<T>(flag: string, path: string, parse: (pem: string) => T): { pe
       `--${flag}: ${path} contains no ${flag === "key" ? "unencrypted private key" : "certificate"} in PEM format`,
     );
   }
-}
-
-function isTrue(flag: string, text: string): boolean {
-  if (!/^(true|false|[tf10])$/i.test(text)) throw badFlag(`--${flag} takes true or false, not "${text}"`);
-  return /^[t1]/i.test(text);
 }
 
 async function userOf({ user, password }: ConnectionFlags): Promise<UserLogin | undefined> {

@@ -1,8 +1,10 @@
 import { Option, type Command } from "commander";
+import { CommandError, ExitCode } from "../command-error.ts";
 
 /** How to reach a cluster, as etcdctl's flags and ETCDCTL_* variables say it. */
 export interface ConnectionFlags {
-  readonly endpoints: string;
+  readonly endpoints?: string;
+  readonly commandTimeout?: string;
   readonly cacert?: string;
   readonly cert?: string;
   readonly key?: string;
@@ -12,8 +14,14 @@ export interface ConnectionFlags {
   readonly password?: string;
 }
 
+export const DEFAULT_ENDPOINT = "127.0.0.1:2379";
+
 const FLAGS = [
-  ["--endpoints <urls>", "the members' client URLs, separated by commas", "127.0.0.1:2379"],
+  [
+    "--endpoints <urls>",
+    `the members' client URLs, separated by commas or in several flags (default: "${DEFAULT_ENDPOINT}")`,
+  ],
+  ["--command-timeout <duration>", "how long a request may take (default: 5s)"],
   ["--cacert <file>", "verify the servers' certificates with this CA bundle"],
   ["--cert <file>", "the client certificate"],
   ["--key <file>", "the client certificate's private key"],
@@ -23,18 +31,44 @@ const FLAGS = [
   ["--password <password>", "the password of --user"],
 ] as const;
 
+const SWITCHES = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
+
 /** Adds the flags to the top command, so that they can stand before or after a subcommand, as etcdctl's can. */
 export function addConnectionFlags(program: Command): void {
-  for (const [flags, description, preset] of FLAGS) {
-    const option = new Option(flags, description).helpGroup("Options of put, get, del, watch and status:");
-    program.addOption(option.default(preset).env(`ETCDCTL_${option.name().toUpperCase().replaceAll("-", "_")}`));
+  for (const [flags, description] of FLAGS) {
+    const option = new Option(flags, `${description} (env: ${variableOf(flags)})`);
+    if (option.name() === "endpoints")
+      option.argParser((list: string, earlier: string | undefined) => [earlier, list].filter(Boolean).join(","));
+    program.addOption(option.helpGroup("Options of put, get, del, watch and status:"));
   }
+}
+
+/** The parsed flags. A flag that is not given takes the value of its variable, unless that is empty. */
+export function connectionFlags(program: Command): ConnectionFlags {
+  const variables = FLAGS.flatMap(([flags]) => {
+    const value = process.env[variableOf(flags)];
+    return value ? [[new Option(flags).attributeName(), value] as const] : [];
+  });
+  return { ...Object.fromEntries(variables), ...program.opts<ConnectionFlags>() };
 }
 
 /** Gives each bare switch its value. Go's switches never take the next argument, but commander's optional values do. */
 export function withSwitchValues(args: readonly string[]): readonly string[] {
-  const end = args.includes("--") ? args.indexOf("--") : args.length;
-  return args.map((arg, at) =>
-    at < end && /^--insecure-(skip-tls-verify|transport)$/.test(arg) ? `${arg}=true` : arg,
-  );
+  const result = [...args];
+  for (let at = 0; at < args.length && args[at] !== "--"; at++) {
+    const arg = args[at] ?? "";
+    if (SWITCHES.test(arg)) result[at] = `${arg}=true`;
+    else if (FLAGS.some(([flags]) => flags.startsWith(`${arg} <`))) at++;
+  }
+  return result;
+}
+
+/** Reads the value of a switch. */
+export function isTrue(flag: string, text: string): boolean {
+  if (/^(true|false|[tf10])$/i.test(text)) return /^[t1]/i.test(text);
+  throw new CommandError(`--${flag} takes true or false, not "${text}"`, ExitCode.badArguments);
+}
+
+function variableOf(flags: string): string {
+  return `ETCDCTL_${new Option(flags).name().toUpperCase().replaceAll("-", "_")}`;
 }

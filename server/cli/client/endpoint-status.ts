@@ -1,16 +1,16 @@
-import type { ClientOptions } from "../../client/client.ts";
 import type { StatusResponse } from "../../proto/gen/rpc_pb.js";
 import { CommandError } from "../command-error.ts";
+import type { CommandOptions } from "./client-options.ts";
 import { withClient } from "./with-client.ts";
 
 const HEADINGS = ["ENDPOINT", "ID", "ROLE", "VERSION", "DB SIZE", "REVISION", "TERM", "ERRORS"];
 
 /** `kvorum status`: a row for each endpoint that responds. It fails if one does not. */
-export async function printStatus(options: ClientOptions): Promise<void> {
+export async function printStatus(options: CommandOptions): Promise<void> {
   const results = await Promise.allSettled(
     options.endpoints.map((endpoint) =>
       withClient({ ...options, endpoints: [endpoint] }, async (client) =>
-        rowOf(endpoint, await client.maintenance.status({})),
+        rowOf(endpoint, await client.maintenance.status({}, options)),
       ),
     ),
   );

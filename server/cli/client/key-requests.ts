@@ -1,50 +1,69 @@
 import { buffer } from "node:stream/consumers";
-import type { ClientOptions } from "../../client/client.ts";
+import type { Client } from "../../client/client.ts";
 import { prefixEnd } from "../../client/key-range-end.ts";
 import { watchChanges } from "../../client/watch-changes.ts";
 import { Event_EventType } from "../../proto/gen/kv_pb.js";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { StandardOutput } from "../standard-output.ts";
-import { withClient } from "./with-client.ts";
+import type { CommandOptions } from "./client-options.ts";
+import { DEFAULT_ENDPOINT } from "./connection-flags.ts";
+import { isTimeout, withClient } from "./with-client.ts";
 
 /** One key, or all keys that begin with it. */
 export interface Keys {
-  readonly key: string;
+  readonly key: Uint8Array;
   readonly isPrefix: boolean;
 }
 
 const NEWLINE = Buffer.from("\n");
 
 /** `kvorum put`. Without a value it stores its standard input unchanged. */
-export async function put(options: ClientOptions, key: string, text: string | undefined): Promise<void> {
-  const value = text === undefined ? await pipedValue() : Buffer.from(text);
-  await withClient(options, (client) => client.kv.put({ key: Buffer.from(key), value }));
+export async function put(options: CommandOptions, key: Uint8Array, given: Uint8Array | undefined): Promise<void> {
+  const value = given ?? (await pipedValue());
+  await request(options, "write", (client) => client.kv.put({ key, value }, options));
   printLines(["OK"]);
 }
 
 /** `kvorum get`: a line for each key and one for its value. */
-export async function get(options: ClientOptions, keys: Keys): Promise<void> {
-  const { kvs } = await withClient(options, (client) => client.kv.range(rangeOf(keys)));
+export async function get(options: CommandOptions, keys: Keys): Promise<void> {
+  const { kvs } = await request(options, "read", (client) => client.kv.range(rangeOf(keys), options));
   printLines(kvs.flatMap(({ key, value }) => [key, value]));
 }
 
 /** `kvorum del`. */
-export async function del(options: ClientOptions, keys: Keys): Promise<void> {
-  const { deleted } = await withClient(options, (client) => client.kv.deleteRange(rangeOf(keys)));
+export async function del(options: CommandOptions, keys: Keys): Promise<void> {
+  const { deleted } = await request(options, "write", (client) => client.kv.deleteRange(rangeOf(keys), options));
   printLines([String(deleted)]);
 }
 
 /** `kvorum watch`: the type, key and value of each event. It resumes at another endpoint when a member fails. */
-export async function watch(options: ClientOptions, keys: Keys): Promise<void> {
-  await withClient(options, async (client) => {
+export async function watch(options: CommandOptions, keys: Keys): Promise<void> {
+  await request(options, "read", async (client) => {
     // A watch retries without end, so a read reports a wrong endpoint or login first.
-    const { header } = await client.kv.range({ ...rangeOf(keys), countOnly: true });
+    const { header } = await client.kv.range({ ...rangeOf(keys), countOnly: true }, options);
     for await (const { events } of watchChanges(client, {
       ...rangeOf(keys),
       startRevision: Number(header?.revision) + 1,
     }))
       printLines(events.flatMap(({ type, kv }) => [Event_EventType[type], kv?.key ?? "", kv?.value ?? ""]));
   });
+}
+
+/** Like `withClient`, and adds what the user should know of a failure. */
+async function request<T>(
+  options: CommandOptions,
+  kind: "read" | "write",
+  use: (client: Client) => Promise<T>,
+): Promise<T> {
+  try {
+    return await withClient(options, use);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (kind === "write" && isTimeout(error)) error.message += " The write may still take effect.";
+    else if (error.message.startsWith(`${DEFAULT_ENDPOINT}: connection refused`))
+      error.message += ' "kvorum dev" starts a throwaway cluster.';
+    throw error;
+  }
 }
 
 /** An empty value is refused: it is what a failed command in a pipe, or an unset shell variable, leaves. */
@@ -57,11 +76,10 @@ async function pipedValue(): Promise<Uint8Array> {
   );
 }
 
-function rangeOf({ key: text, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
-  const key = Buffer.from(text);
+function rangeOf({ key, isPrefix }: Keys): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } {
   if (!isPrefix) return { key };
   // etcd has no empty key: the range of all keys begins at the zero byte.
-  return { key: text === "" ? Buffer.of(0) : key, rangeEnd: prefixEnd(key) };
+  return { key: key.length === 0 ? Buffer.of(0) : key, rangeEnd: prefixEnd(key) };
 }
 
 function printLines(lines: readonly (string | Uint8Array)[]): void {

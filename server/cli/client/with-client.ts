@@ -3,25 +3,42 @@ import { CompactedError } from "../../client/compacted-error.ts";
 import { WatchRefusedError } from "../../client/watch-refused-error.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 
-/** The remedy for a failure, by a part of its text. The first match counts. */
-const REMEDIES: readonly (readonly [RegExp, string])[] = [
-  [
-    /ECONNREFUSED|ENOTFOUND|Name resolution failed/,
-    'Name a running cluster with --endpoints, or start one with "kvorum dev".',
-  ],
+/** How long each endpoint may take to report its leader after a request has timed out. */
+const DIAGNOSIS_TIMEOUT_MS = 1000;
+
+const NO_LEADER = "the cluster has no leader. Start enough members for a quorum, or check the network between them.";
+
+/** The explanation of a failure, by a part of gRPC's text. The first match counts, and `$&` stands for the matched part. */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/ECONNREFUSED|ENOENT/, "connection refused. Check that the member is running, and check --endpoints."],
+  [/ENOTFOUND|Name resolution failed/, "the host name does not resolve. Check --endpoints."],
+  [/EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, "the host is unreachable. Check --endpoints and the network."],
   [
     /certificate required|bad certificate|unknown ca/,
-    "Pass a client certificate that the cluster trusts with --cert and --key.",
+    "the member refused the connection ($&). Pass a client certificate that the cluster trusts with --cert and --key.",
   ],
-  [/unable to verify|self.signed|unable to get/, "Pass the cluster's CA with --cacert."],
-  [/user name is empty/, "Log in with --user."],
   [
-    /No connection established/,
-    "Check --endpoints, and whether the cluster expects TLS (https://, --cacert, --cert, --key).",
+    /unable to verify|self.signed|unable to get/,
+    "the member's certificate has an unknown issuer. Pass the cluster's CA with --cacert.",
   ],
+  [
+    /certificate has expired|certificate is not yet valid/,
+    "$&. Check the member's certificate and this machine's clock.",
+  ],
+  [
+    /does not match certificate's altnames/,
+    "the member's certificate does not name this host. Use one of its names in --endpoints.",
+  ],
+  [/etcdserver: user name is empty/, "$&. Log in with --user."],
+  [/does not respond/, "the connection was not accepted in time. Check --endpoints and the network."],
+  [
+    /No connection established|Failed to connect/,
+    "the connection failed. Check --endpoints, and whether the cluster expects TLS (https://, --cacert, --cert, --key).",
+  ],
+  [/Connection dropped|ECONNRESET|RST_STREAM/, "the connection was lost. Check that the member is running."],
 ];
 
-/** Runs requests on a client and closes it. A failed request becomes a CommandError with the cause and the remedy. */
+/** Runs requests on a client and closes it. A failed request becomes a CommandError: one line with the cause and the remedy. */
 export async function withClient<T>(options: ClientOptions, use: (client: Client) => Promise<T>): Promise<T> {
   const client = new Client(options);
   try {
@@ -31,14 +48,49 @@ export async function withClient<T>(options: ClientOptions, use: (client: Client
       throw error;
     const isAway =
       error instanceof RpcError && (error.code === Code.UNAVAILABLE || error.code === Code.DEADLINE_EXCEEDED);
-    const cause = error.message.replace(/Resolution note:\s*$/, "").trim();
-    const remedy = REMEDIES.find(([pattern]) => pattern.test(cause))?.[1];
-    const lines = [
-      isAway ? `${options.endpoints.join(",")}: ${cause}` : cause,
-      ...(remedy === undefined ? [] : [remedy]),
-    ];
-    throw new CommandError(lines.join("\n"), ExitCode.error, { cause: error });
+    const cause = isTimeout(error) ? await timeoutCause(options) : causeOf(error.message);
+    throw new CommandError(isAway ? `${options.endpoints.join(",")}: ${cause}` : cause, ExitCode.error, {
+      cause: error,
+    });
   } finally {
     client.close();
   }
+}
+
+/** Whether a command failed because a request timed out. A write may then still take effect. */
+export function isTimeout(error: unknown): boolean {
+  if (error instanceof CommandError) return isTimeout(error.cause);
+  return (
+    error instanceof RpcError && (error.code === Code.DEADLINE_EXCEEDED || error.message.includes("request timed out"))
+  );
+}
+
+function causeOf(message: string): string {
+  for (const [pattern, cause] of CAUSES) {
+    const [matched] = pattern.exec(message) ?? [];
+    if (matched !== undefined) return cause.replace("$&", matched);
+  }
+  return message;
+}
+
+/** A timeout does not say why, so this asks the members. It does not log in, because a login needs a leader. */
+async function timeoutCause({ endpoints, tls }: ClientOptions): Promise<string> {
+  const hasLeader = async (endpoint: string): Promise<boolean | undefined> => {
+    const client = new Client({ endpoints: [endpoint], ...(tls && { tls }) });
+    // A member without a leader refuses this call before it checks the caller.
+    const options = { timeoutMs: DIAGNOSIS_TIMEOUT_MS, metadata: { hasleader: "true" } };
+    try {
+      await client.maintenance.status({}, options);
+      return true;
+    } catch (error) {
+      const { message } = error as Error;
+      return message.startsWith("etcdserver:") ? message !== "etcdserver: no leader" : undefined;
+    } finally {
+      client.close();
+    }
+  };
+  const answers = await Promise.all(endpoints.map(hasLeader));
+  if (answers.includes(true)) return "the request timed out. Check the members' load, or raise --command-timeout.";
+  if (answers.includes(false)) return NO_LEADER;
+  return "no member responded in time. Check --endpoints and the network, or raise --command-timeout.";
 }

@@ -4,10 +4,12 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KeySpace } from "../../client/key-space.ts";
+import { isUnderNohup } from "../../main/signals.ts";
 import { withClient } from "../client/with-client.ts";
 import { CommandError } from "../command-error.ts";
 import { typedCommand } from "../own-command.ts";
 import { DevMember, type MemberAddress } from "./dev-member.ts";
+import { DEV_FOLDER_PREFIX } from "./end-with-parent.ts";
 
 const PORT_STEP = 10;
 
@@ -29,9 +31,10 @@ export async function runDevCluster({ count, firstPort, isCheck }: DevOptions): 
   }));
   // The handlers stay: npm forwards Ctrl-C, so a second signal can arrive during the clean-up.
   const signalled = new Promise<void>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => resolve());
+    for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => resolve());
+    process.on("SIGHUP", () => isUnderNohup() || resolve());
   });
-  const folder = mkdtempSync(join(tmpdir(), "kvorum-cluster-"));
+  const folder = mkdtempSync(join(tmpdir(), DEV_FOLDER_PREFIX));
   const members = addresses.map((address) => new DevMember(address, addresses, folder));
   const stopping = new AbortController();
   const removeAll = (): void => {

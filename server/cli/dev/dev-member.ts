@@ -6,6 +6,7 @@ import { variableOf } from "../../config/environment.ts";
 import { pause } from "../../timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
+import { DEV_FOLDER_VARIABLE } from "./end-with-parent.ts";
 
 const START_LIMIT_MS = 120_000;
 const POLL_MS = 50;
@@ -36,7 +37,7 @@ export class DevMember {
       "initial-advertise-peer-urls": address.peer,
       "initial-cluster": all.map(({ name, peer }) => `${name}=${peer}`).join(","),
     };
-    const env = { ...process.env };
+    const env: NodeJS.ProcessEnv = { ...process.env, [DEV_FOLDER_VARIABLE]: folder };
     // These variables describe another member. A config file or WAL folder would put this one on that member's data.
     for (const flag of [...Object.keys(flags), "config-file", "wal-dir"]) delete env[variableOf(flag)];
     this.address = address;
@@ -48,7 +49,7 @@ export class DevMember {
       ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`),
     ];
     // Detached, so that Ctrl-C reaches only the parent, which then removes the data.
-    this.#child = spawn(program, args, { env, stdio: ["ignore", log, log], detached: true });
+    this.#child = spawn(program, args, { env, stdio: ["pipe", log, log], detached: true });
     closeSync(log);
     this.exited = once(this.#child, "exit");
   }

@@ -1,11 +1,14 @@
 import { spawn, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { TestAuthority } from "../../support/certificates.ts";
+import { Cluster } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { startDev } from "../../support/installed-kvorum.ts";
+import { serverBinary } from "../../support/server-binary.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const KVORUM = join(repositoryRoot, "dist/bin/kvorum");
@@ -77,7 +80,51 @@ test("status lists the endpoints that respond, and fails for one that does not",
   const [url, [closed]] = [await member(), await freePorts(1)];
   const output = kvorum(["status", `--endpoints=${url},127.0.0.1:${String(closed)}`]);
   expect(output).toMatch(new RegExp(`^exit 1: ENDPOINT .*\n${url} +[0-9a-f]+ +leader +3\\.7`));
-  expect(output).toMatch(new RegExp(`Error: 127.0.0.1:${String(closed)}: .*ECONNREFUSED.*\n.*kvorum dev`));
+  expect(output).toMatch(new RegExp(`\nError: 127.0.0.1:${String(closed)}: connection refused.*\n$`));
+  expect(output).not.toContain("kvorum dev");
+});
+
+test("a request to a cluster without a quorum names the missing leader in one line", async () => {
+  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2, flags: ["--election-timeout=500"] });
+  onTestFinished(() => cluster.destroy());
+  await cluster.start();
+  await cluster.member(1).kill();
+  await expect.poll(async () => (await cluster.member(0).client.status()).leader).toBe(0n);
+  const env = { ETCDCTL_ENDPOINTS: cluster.endpointsFlag, ETCDCTL_COMMAND_TIMEOUT: "500ms" };
+  expect(kvorum(["get", "k"], { env })).toMatch(/^exit 1: Error: \S+: the cluster has no leader\..*\n$/);
+  expect(kvorum(["put", "k", "v", `--endpoints=${cluster.member(0).clientUrl}`], { env })).toMatch(
+    /^exit 1: Error: \S+: the cluster has no leader\..* may still take effect\.\n$/,
+  );
+});
+
+test("a failure to read the value or to write the output is one line", async () => {
+  const env = { ...process.env, ETCDCTL_ENDPOINTS: await member() };
+  const stderrOf = (line: string) => spawnSync("sh", ["-c", line, KVORUM], { env, encoding: "utf8" }).stderr;
+  const full = "Error: cannot write to standard output: no space left on device\n";
+  expect(stderrOf('"$0" put k v >/dev/full')).toBe(full);
+  expect(stderrOf('"$0" status >/dev/full')).toBe(full);
+  expect(stderrOf('"$0" put k </')).toMatch(/^Error: .*\n$/);
+});
+
+test.each([
+  String.raw`"$0" etcd --data-dir $'\xff'`,
+  String.raw`ETCD_DATA_DIR=$'\xff' "$0" etcd`,
+  String.raw`"$0" etcd grpc-proxy start --namespace $'\xff'`,
+  String.raw`"$0" etcdutl snapshot restore file --data-dir $'\xff'`,
+])("a path or prefix that is not UTF-8 is refused: %s", (line) => {
+  const { stderr } = spawnSync("bash", ["-c", line, KVORUM], { cwd: tempFolder(), encoding: "utf8", timeout: 20_000 });
+  expect(stderr).toMatch(/^Error: .* is not valid UTF-8: .*\n$/);
+});
+
+test("kvorum dev outlives its terminal under nohup, and its members do not outlive it", async () => {
+  const { child, exited, folder, port } = await startDev(["nohup", KVORUM]);
+  child.kill("SIGHUP");
+  const env = { ETCDCTL_ENDPOINTS: [0, 10, 20].map((step) => `127.0.0.1:${String(port + step)}`).join(",") };
+  expect(kvorum(["status"], { env })).toMatch(/^ENDPOINT /);
+  child.kill("SIGKILL");
+  expect(await exited).toEqual([null, "SIGKILL"]);
+  await expect.poll(() => kvorum(["status"], { env }).match(/connection refused/g)).toHaveLength(3);
+  expect(existsSync(folder)).toBe(false);
 });
 
 test("the TLS and user flags are etcdctl's", async () => {

@@ -1,0 +1,63 @@
+import { isUtf8 } from "node:buffer";
+import { readFileSync } from "node:fs";
+
+// Node decodes arguments and variables as UTF-8, and replaces each invalid byte with U+FFFD. Different keys or paths then
+// become the same text. This module gets the original bytes back from the kernel.
+
+const REPLACEMENT = "\ufffd";
+/** A byte from 0x80 on travels through the argument parser as the lone surrogate with this offset. */
+const ESCAPE = 0xdc00;
+
+/**
+ * Returns the process's last arguments with every byte preserved; `argumentBytes` gives the bytes of one. An argument that is
+ * not UTF-8 comes back as a string that is not well-formed. So does one whose bytes are unknown, for which `argumentBytes`
+ * returns undefined.
+ */
+export function rawArguments(args: readonly string[]): readonly string[] {
+  if (!args.some((arg) => arg.includes(REPLACEMENT))) return args;
+  const raw = ownStrings("cmdline").slice(-args.length);
+  return args.map((arg, at) => preserved(arg, raw[at]));
+}
+
+/** The bytes that the user typed; undefined if they cannot be known. */
+export function argumentBytes(arg: string): Uint8Array | undefined {
+  if (arg.isWellFormed()) return Buffer.from(arg);
+  if (arg.includes(String.fromCharCode(ESCAPE))) return undefined;
+  return Uint8Array.from({ length: arg.length }, (_, at) => arg.charCodeAt(at) & 0xff);
+}
+
+/** Explains why one of these arguments, or a variable with this prefix, cannot serve as text. Undefined if all can. */
+export function textRefusal(args: readonly string[], variablePrefix: string): string | undefined {
+  const arg = args.find((text) => !text.isWellFormed());
+  const subject =
+    arg === undefined ? invalidVariable(variablePrefix) : `the argument ${JSON.stringify(arg.toWellFormed())}`;
+  return subject && `${subject} is not valid UTF-8: convert it, or reach a file through a symbolic link`;
+}
+
+function invalidVariable(prefix: string): string | undefined {
+  return Object.entries(process.env).find(([name, value = ""]) => {
+    if (!name.startsWith(prefix) || !value.includes(REPLACEMENT)) return false;
+    const raw = ownStrings("environ").find((entry) => entry.toString().startsWith(`${name}=`));
+    return !preserved(`${name}=${value}`, raw).isWellFormed();
+  })?.[0];
+}
+
+function preserved(text: string, raw: Buffer | undefined): string {
+  if (!text.includes(REPLACEMENT)) return text;
+  const isKnown = raw?.toString() === text;
+  if (isKnown && !isUtf8(raw))
+    return Array.from(raw, (byte) => String.fromCharCode(byte < 0x80 ? byte : ESCAPE + byte)).join("");
+  // npm and npx run on Node, so they have replaced the bytes before this process started.
+  if (isKnown && process.env["npm_command"] === undefined) return text;
+  return text.replaceAll(REPLACEMENT, String.fromCharCode(ESCAPE));
+}
+
+/** The strings of a file in /proc that ends each with a zero byte. There are none on a system without /proc. */
+function ownStrings(file: "cmdline" | "environ"): readonly Buffer[] {
+  try {
+    const strings = readFileSync(`/proc/self/${file}`, "latin1").split("\0").slice(0, -1);
+    return strings.map((text) => Buffer.from(text, "latin1"));
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,100 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { afterAll, beforeAll, test } from "vitest";
+import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { etcdctlBinary } from "../../../tools/etcd-binaries.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { serverBinary } from "../../support/server-binary.ts";
+
+// Each row is a line of bash. `ctl` is the tool, and `$K` is a prefix that holds the keys `a` and `ab` at first. `$UP` is a
+// running etcd and `$DOWN` is a closed port. `at` is `ctl` with `--endpoints $UP`.
+
+/** Both tools succeed, print the same and leave the same keys. */
+const SAME = [
+  String.raw`at put $K$'\xff' 1 && at put $K$'\xfe' $'\x80\xc3' && at del $K$'\x80' && at get --prefix $K$'\xff'`,
+  String.raw`at put $K$'\xd6\xd0\xce\xc4' $'\xef\xbf\xbd' && at put $K$'\xef\xbf\xbd' ü`,
+  "ctl --endpoints $UP --endpoints $DOWN put ${K}b 1",
+  "ctl --endpoints $DOWN get ${K}a --endpoints= --endpoints=http://$UP",
+  'ETCDCTL_ENDPOINTS="$DOWN, $UP" ETCDCTL_CACERT= ETCDCTL_USER= ETCDCTL_WRITE_OUT=simple ctl get ${K}a',
+  "at get --prefix=true ${K}a --command-timeout 1m30s",
+  "at del --prefix --prefix=false ${K}a",
+  "at put --password --insecure-transport ${K}b -- --prefix",
+];
+
+/** Both tools fail and change nothing. */
+const BOTH_REFUSE = [
+  'at put ${K}b 1 --cacert ""',
+  'at put ${K}b 1 --cert "" --key ""',
+  "at put ${K}b 1 --insecure-transport=",
+  "at del ${K}a --prefix=yes",
+  "at put ${K}b 1 --command-timeout 5",
+];
+
+/** etcdctl succeeds. kvorum names what it cannot do, and changes nothing. */
+const KVORUM_REFUSES = [
+  ["ETCDCTL_WRITE_OUT=json at put ${K}b 1", "ETCDCTL_WRITE_OUT"],
+  ["ETCDCTL_HEX=true at get ${K}a", "ETCDCTL_HEX"],
+  [String.raw`npm_command=exec at put $K$'\xef\xbf\xbd' 1`, "not through npm"],
+  [String.raw`at put $K 1 --password $'\xff'`, "not valid UTF-8"],
+] as const;
+
+const TOOLS = { etcdctl: etcdctlBinary(), kvorum: join(repositoryRoot, "dist/bin/kvorum") };
+const UNCHANGED = ["a=1", "ab=2"];
+let cluster: Cluster;
+let closedPort: number | undefined;
+let runs = 0;
+
+beforeAll(async () => {
+  cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1 });
+  [closedPort] = await freePorts(1);
+  await cluster.start();
+});
+afterAll(() => cluster.destroy());
+
+async function run(tool: keyof typeof TOOLS, line: string) {
+  const { client } = cluster.member(0);
+  const prefix = `/${String(runs++)}/`;
+  await Promise.all([client.put(`${prefix}a`, "1"), client.put(`${prefix}ab`, "2")]);
+  const script = `ctl() { "$TOOL" "$@" </dev/null; }; at() { ctl --endpoints $UP "$@"; }; ${line}`;
+  const addresses = { UP: cluster.endpointsFlag, DOWN: `127.0.0.1:${String(closedPort)}` };
+  const env = { PATH: process.env["PATH"], HOME: process.env["HOME"], TOOL: TOOLS[tool], K: prefix, ...addresses };
+  const { isOk, stdout, stderr } = await new Promise<{ isOk: boolean; stdout: string; stderr: string }>((resolve) => {
+    execFile("bash", ["-c", script], { env, encoding: "latin1" }, (error, out, err) =>
+      resolve({ isOk: !error, stdout: out, stderr: err }),
+    );
+  });
+  const range = { key: Buffer.from(prefix), rangeEnd: Buffer.from(prefix.replace(/\/$/, "0")) };
+  const { kvs } = await client.call(KV.method.range, range);
+  const keys = kvs.map(({ key, value }) => `${latin1(key).slice(prefix.length)}=${latin1(value)}`);
+  return { result: { isOk, stdout: stdout.replaceAll(prefix, ""), keys }, stderr };
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("latin1");
+}
+
+function both(line: string) {
+  return Promise.all([run("etcdctl", line), run("kvorum", line)]);
+}
+
+test.concurrent.for(SAME)("kvorum does what etcdctl does: %s", async (line, { expect }) => {
+  const [theirs, ours] = await both(line);
+  expect(theirs.result.isOk, theirs.stderr).toBe(true);
+  expect(ours.result, ours.stderr).toEqual(theirs.result);
+});
+
+test.concurrent.for(BOTH_REFUSE)("kvorum refuses what etcdctl refuses: %s", async (line, { expect }) => {
+  for (const { result } of await both(line)) expect(result).toMatchObject({ isOk: false, keys: UNCHANGED });
+});
+
+test.concurrent.for(KVORUM_REFUSES)(
+  "kvorum refuses what it would do differently: %s",
+  async ([line, cause], { expect }) => {
+    const [theirs, ours] = await both(line);
+    expect(theirs.result.isOk, theirs.stderr).toBe(true);
+    expect(ours.result).toEqual({ isOk: false, stdout: "", keys: UNCHANGED });
+    expect(ours.stderr).toMatch(new RegExp(`^Error: .*${cause}.*\n$`));
+  },
+);
