@@ -77,6 +77,7 @@ const MEMBER = {
     dbSizeInUseBytes: counter(
       "The size of the member's database in bytes, excluding space that defragmentation would free.",
     ),
+    volumeFreeBytes: counter("The free space on the member's volume in bytes, rounded up to two significant digits."),
     revision: counter("The member's revision. Without a quorum, this is the last recorded value."),
     lastContactTime: time(
       "When the operator found that the member had lost contact with the quorum. Absent while the member is healthy.",

@@ -44,4 +44,6 @@ export interface MemberSpace {
   readonly isDefragmenting: boolean;
   /** Whether the last defragmentation failed, less than ten minutes ago. */
   readonly hasDefragmentationFailed: boolean;
+  /** Absent if the member's release does not report it. */
+  readonly volumeFreeBytes?: number;
 }

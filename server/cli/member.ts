@@ -29,7 +29,7 @@ import { memberLog } from "./member-log.ts";
 import { memberHttpSources } from "../main/pod/member-probes.ts";
 import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
 import { identityAnswer } from "../main/pod/phase.ts";
-import { spaceReport } from "../main/pod/space-report.ts";
+import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import { tlsOf } from "../main/listeners/tls.ts";
 import { tracerOf } from "../main/tracer-of.ts";
@@ -158,6 +158,7 @@ async function superviseMember(
       onStep,
     });
     clientPort.startHttp(clientHttp);
+    const freeSpace = freeSpaceGauge(config.dataDir);
     peerServer.serve(
       memberAnswer({
         etcdVersion: config.compatibility.version,
@@ -165,7 +166,7 @@ async function superviseMember(
           ...identityAnswer(taker, run.standing),
           plainConnections: clientPort.plainConnections,
           progress: run.progress,
-          space: run.standing.kind === "running" ? spaceReport(run.standing.node) : undefined,
+          space: run.standing.kind === "running" ? spaceReport(run.standing.node, freeSpace()) : undefined,
         }),
         isSigned: (permit) => key.hasSigned(permit),
         offer: (permit) => run.offer(permit),

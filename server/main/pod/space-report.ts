@@ -1,3 +1,4 @@
+import { freeBytes } from "../../host/disk/free-space.ts";
 import type { Node } from "../../node/node.ts";
 
 /** What the operator needs for automatic maintenance, beyond etcd's Status response. */
@@ -12,10 +13,11 @@ export interface SpaceReport {
   readonly isDefragmenting: boolean;
   /** Whether the last defragmentation failed, less than ten minutes ago. */
   readonly hasDefragmentationFailed: boolean;
+  readonly volumeFreeBytes: number | undefined;
 }
 
 /** Reports how a running member uses its space. */
-export function spaceReport(node: Node): SpaceReport {
+export function spaceReport(node: Node, volumeFreeBytes: number | undefined): SpaceReport {
   const { machine, tallies } = node;
   const { sizes, mvcc, lessor, indexMemory } = machine;
   return {
@@ -26,5 +28,21 @@ export function spaceReport(node: Node): SpaceReport {
     isMemoryFull: indexMemory.hasCausedAlarm || indexMemory.isFull,
     isDefragmenting: tallies.disk.defragsRunning > 0,
     hasDefragmentationFailed: node.hasDefragmentationFailed,
+    volumeFreeBytes,
+  };
+}
+
+/** Each call returns the last reading of a folder's free space and starts the next, so a slow disk delays no response. */
+export function freeSpaceGauge(folder: string): () => number | undefined {
+  let [reading, isReading]: [number | undefined, boolean] = [undefined, false];
+  const read = async (): Promise<void> => {
+    isReading = true;
+    reading = await freeBytes(folder).catch(() => undefined);
+    isReading = false;
+  };
+  void read();
+  return () => {
+    if (!isReading) void read();
+    return reading;
   };
 }

@@ -1610,6 +1610,10 @@ spec:
                         type: integer
                         format: int64
                         description: The size of the member's database in bytes, excluding space that defragmentation would free.
+                      volumeFreeBytes:
+                        type: integer
+                        format: int64
+                        description: The free space on the member's volume in bytes, rounded up to two significant digits.
                       revision:
                         type: integer
                         format: int64

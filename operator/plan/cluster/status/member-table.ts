@@ -86,14 +86,22 @@ function runningFields(pod: Pod | undefined): Partial<MemberStatus> {
   const process = pod?.process;
   if (process?.kind !== "Running") return {};
   const { version, dbSize, dbSizeInUse, revision, raftTerm, raftIndex } = process;
+  const { volumeFreeBytes = Number.NaN } = process.space ?? {};
   return {
     ...(version !== "" && { version }),
     dbSizeBytes: dbSize,
     dbSizeInUseBytes: dbSizeInUse,
+    ...(Number.isSafeInteger(volumeFreeBytes) && { volumeFreeBytes: roundedUp(volumeFreeBytes) }),
     revision,
     raftTerm,
     raftIndex,
   };
+}
+
+/** Other pods may share the disk, and an exact figure would then change the status of an idle cluster. */
+function roundedUp(bytes: number): number {
+  const unit = 10 ** Math.max(0, String(bytes).length - 2);
+  return Math.ceil(bytes / unit) * unit;
 }
 
 /** The rows with the numbers of before where only those have moved: they grow all the time, and nobody is to be woken for it. */
@@ -104,11 +112,12 @@ export function withOldNumbers(
   return rows.map((now) => {
     const before = previous.find(({ name }) => name === now.name);
     if (before?.phase !== "Running" || now.phase !== "Running") return now;
-    const { dbSizeBytes, dbSizeInUseBytes, revision, raftIndex } = before;
+    const { dbSizeBytes, dbSizeInUseBytes, volumeFreeBytes, revision, raftIndex } = before;
     return {
       ...now,
       ...(dbSizeBytes !== undefined && { dbSizeBytes }),
       ...(dbSizeInUseBytes !== undefined && { dbSizeInUseBytes }),
+      ...(volumeFreeBytes !== undefined && { volumeFreeBytes }),
       ...(revision !== undefined && { revision }),
       ...(raftIndex !== undefined && { raftIndex }),
     };
