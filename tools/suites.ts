@@ -2,6 +2,7 @@
 export const SUITES = {
   alerts: "test/integration/alerts.ts",
   archive: "test/bench/archive.ts",
+  "archive-inventory": "test/bench/archive-inventory.ts",
   backup: "test/integration/backup.ts",
   "catch-up": "test/integration/catch-up.ts",
   chart: "test/integration/chart.ts",

@@ -38,7 +38,7 @@ const BY_CODE: Readonly<Record<string, Diagnosis>> = {
     advice: "allow shared key access on the storage account, or set the store's serviceAccountName",
   },
   AccountIsDisabled: { fault: "AccessDenied", advice: "enable the storage account or its subscription" },
-  BlobArchived: { fault: "Invalid", advice: "rehydrate the blob from the archive tier, or use another backup" },
+  BlobArchived: { fault: "Archived", advice: "rehydrate the blob from the archive tier, or use another backup" },
   BlobImmutableDueToPolicy: { fault: "AccessDenied", advice: "wait until the container's retention period has passed" },
   Md5Mismatch: RETRY,
   // The SDK's codes for a failure without a code of its own, and for a response that was cut short.

@@ -5,7 +5,13 @@ import type { TokenCredential } from "@azure/identity";
 import { ContainerClient, StorageSharedKeyCredential, type BlockBlobClient } from "@azure/storage-blob";
 import { azureAgent, type AzureNetwork } from "./azure-agent.ts";
 import { azureStoreError } from "./azure-error.ts";
-import { StoreError, type ObjectSource, type ObjectStore, type StoredObject } from "./object-store.ts";
+import {
+  StoreError,
+  type ObjectSource,
+  type ListedObject,
+  type ObjectStore,
+  type StoredObject,
+} from "./object-store.ts";
 import { alreadyExists, exactRange } from "./store-diagnosis.ts";
 import { withRetries, type RetryWorld } from "./store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "./upload-parts.ts";
@@ -90,7 +96,7 @@ export class AzureStore implements ObjectStore {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
+  async *list(prefix: string): AsyncGenerator<ListedObject> {
     let token: string | undefined;
     do {
       const settings = token === undefined ? {} : { continuationToken: token };
@@ -98,8 +104,15 @@ export class AzureStore implements ObjectStore {
         this.#container.listBlobsFlat({ prefix }).byPage(settings).next(),
       );
       if (page.done === true) return;
-      for (const { name, properties } of page.value.segment.blobItems)
-        yield { key: name, size: properties.contentLength ?? 0 };
+      for (const { name: key, properties } of page.value.segment.blobItems) {
+        const { contentLength: size = 0, lastModified, accessTier } = properties;
+        yield {
+          key,
+          size,
+          modifiedMs: (lastModified as Date | undefined)?.getTime(),
+          isArchived: accessTier === "Archive",
+        };
+      }
       token = page.value.continuationToken;
     } while (token !== undefined && token !== "");
   }

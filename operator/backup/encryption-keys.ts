@@ -10,6 +10,8 @@ export interface EncryptionKeys {
   readonly recipient: string;
   /** All of them open snapshots, so that a key can be changed while there are backups of the former one. */
   readonly identities: readonly string[];
+  /** The public keys of all identities. */
+  readonly recipients: readonly string[];
 }
 
 /** Reads the file that `age-keygen` writes: an identity a line, and comments. */
@@ -27,7 +29,7 @@ export async function encryptionKeys(world: JobWorld, file: string): Promise<Enc
     // Each of them, so that one that is misspelt is not found out by a restore.
     const recipients = await Promise.all(identities.map((identity) => identityToRecipient(identity)));
     const [recipient] = recipients;
-    if (recipient !== undefined) return { recipient, identities };
+    if (recipient !== undefined) return { recipient, identities, recipients };
   } catch {
     // The reason may hold a part of a key.
   }

@@ -1,9 +1,9 @@
-import { placeOfSnapshotKey } from "../types/backup-layout.ts";
+import { FROM_ARCHIVE_FOLDER } from "../types/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../types/manifest.ts";
 import { finalBackupName } from "../types/names.ts";
 import { JobError } from "./job-error.ts";
+import { listBackups, manifestOf, skipCause, type ListedBackup } from "./list-backups.ts";
 import type { ObjectStore } from "./object-store.ts";
-import { readableManifest } from "./stored-manifest.ts";
 
 /** Other clusters of the same name that are told of; whoever has more has to look for himself. */
 const OTHERS_MAX = 5;
@@ -20,33 +20,51 @@ export interface BackedUpCluster {
 export interface LatestBackup {
   readonly manifest: Manifest;
   readonly others: readonly string[];
+  /** One cause for each backup that was skipped, oldest first. */
+  readonly skipped: readonly string[];
 }
 
 /**
- * Finds a cluster's newest backup by the manifests in the store: it knows nothing of EtcdBackups, which another Kubernetes
- * may have had. What has no manifest is no backup, and one that cannot be read is passed over. So is the backup of a
- * volume: its member may have stopped long before it was taken.
+ * Finds a cluster's newest backup by the manifests in the store, because another Kubernetes may have had the EtcdBackups.
+ * It ignores the backup of a volume, whose member may have stopped long before. It skips an unreadable backup only if that
+ * is older than the result.
  */
 export async function findLatest(
   store: ObjectStore,
   { namespace, cluster, clusterUid }: BackedUpCluster,
   log: (line: string) => void,
 ): Promise<LatestBackup> {
-  const newest = new Map<string, Manifest>();
-  for await (const { key } of store.list(`${namespace}/${cluster}/`)) {
-    const place = placeOfSnapshotKey(key);
-    const manifest = place && (await readableManifest(store, key, log));
-    if (!manifest || mayBeStale(manifest)) continue;
-    const known = newest.get(place.clusterUid);
-    if (!known || isLater(manifest, known)) newest.set(place.clusterUid, manifest);
-  }
-  const uids = [...newest.keys()];
-  const found = [...newest]
-    .filter(([uid]) => clusterUid === undefined || uid === clusterUid)
-    .map(([, manifest]) => manifest)
-    .reduce<Manifest | undefined>((best, next) => (!best || isLater(next, best) ? next : best), undefined);
+  const backups = await listBackups(store, `${namespace}/${cluster}/`);
+  const usable = backups.flatMap((backup) => {
+    const manifest = manifestOf(backup);
+    return manifest && !mayBeStale(manifest) ? [{ ...backup, manifest }] : [];
+  });
+  const isWanted = ({ place }: ListedBackup): boolean => place.clusterUid === (clusterUid ?? place.clusterUid);
+  const found = usable.filter(isWanted).toSorted((a, b) => (isLater(a.manifest, b.manifest) ? -1 : 1))[0];
+  const skipped = backups
+    .filter((backup) => !manifestOf(backup) && isWanted(backup) && backup.place.clusterUid !== FROM_ARCHIVE_FOLDER)
+    .toSorted((a, b) => storedMs(a) - storedMs(b));
+  for (const backup of skipped) log(`skipped: ${skipCause(backup)}`);
+  // A snapshot without a manifest may still be uploading.
+  const newer = skipped.findLast((backup) => backup.content && (!found || storedMs(backup) >= storedMs(found)));
+  if (newer) throw unreadable(newer, found);
+  const uids = [...new Set(usable.map(({ place }) => place.clusterUid))];
   if (!found) throw nothing(store, { namespace, cluster, clusterUid }, uids);
-  return { manifest: found, others: uids.filter((uid) => uid !== found.clusterUID).slice(0, OTHERS_MAX) };
+  const others = uids.filter((uid) => uid !== found.manifest.clusterUID).slice(0, OTHERS_MAX);
+  return { manifest: found.manifest, others, skipped: skipped.map(skipCause) };
+}
+
+/** Overwriting a manifest changes its time, so the snapshot's time comes first. */
+function storedMs({ snapshot, manifestFile }: ListedBackup): number {
+  return (snapshot ?? manifestFile)?.modifiedMs ?? Infinity;
+}
+
+function unreadable(newest: ListedBackup, older: ListedBackup | undefined): JobError {
+  const code = newest.content instanceof JobError ? newest.content.code : "BackupNotFound";
+  const advice = older
+    ? `. To restore the newest readable backup instead, set source.snapshot.key to ${older.key}`
+    : "";
+  return new JobError(code, `the latest backup cannot be read: ${skipCause(newest)}${advice}`);
 }
 
 /** The last backup of a deleted cluster is read from a volume too, but from one that holds every acknowledged write. */

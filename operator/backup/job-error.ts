@@ -19,12 +19,18 @@ export class JobError extends Error {
 const OF_FAULT = {
   NotFound: "BackupNotFound",
   AlreadyExists: "BackupExists",
+  Archived: "ObjectArchived",
   AccessDenied: "StoreRefused",
   Unavailable: "StoreUnreachable",
   NoSpace: "StoreFull",
   Invalid: "StoreInvalid",
   Unexpected: "StoreFailed",
 } as const satisfies Record<StoreFault, JobErrorCode>;
+
+/** Whether a failure concerns one stored object, so that the store's other objects may be readable. */
+export function isAboutObject({ code }: JobError): boolean {
+  return ["Damaged", "Foreign", "BackupNotFound", "ObjectArchived", "KeyNotFound"].includes(code);
+}
 
 /** What a failure means; bugs are `Unexpected`. */
 export function jobErrorOf(error: unknown): JobError {

@@ -3,7 +3,7 @@
  * `Invalid` is a store that is described wrongly: no such bucket, another region, a certificate that nobody signed.
  */
 export type StoreFault =
-  "NotFound" | "AlreadyExists" | "AccessDenied" | "Unavailable" | "NoSpace" | "Invalid" | "Unexpected";
+  "NotFound" | "AlreadyExists" | "Archived" | "AccessDenied" | "Unavailable" | "NoSpace" | "Invalid" | "Unexpected";
 
 /** A store's failure; the message is a sentence for a condition, and says what to do. */
 export class StoreError extends Error {
@@ -29,6 +29,14 @@ export interface StoredObject {
   readonly size: number;
 }
 
+/** An object as a listing shows it. */
+export interface ListedObject extends StoredObject {
+  /** When it was written, by the store's clock. */
+  readonly modifiedMs?: number | undefined;
+  /** Whether it is in an archive tier. A read may still succeed, because S3 keeps the class of a restored object. */
+  readonly isArchived?: boolean;
+}
+
 /**
  * A place for large objects under keys with slashes. Memory is bounded whatever the size of an object: it is sent from a
  * source and read in ranges. Failures are StoreErrors.
@@ -43,7 +51,7 @@ export interface ObjectStore {
   /** Undefined if there is none. */
   head(key: string): Promise<StoredObject | undefined>;
   /** All objects whose key begins with that. */
-  list(prefix: string): AsyncIterable<StoredObject>;
+  list(prefix: string): AsyncIterable<ListedObject>;
   /** Nothing happens if there is none. */
   delete(key: string): Promise<void>;
   close(): void;

@@ -1,4 +1,4 @@
-import type { ObjectSource, ObjectStore, StoredObject } from "./object-store.ts";
+import type { ObjectSource, ListedObject, ObjectStore, StoredObject } from "./object-store.ts";
 
 /** A part of a store: all keys begin with the prefix, which nobody sees. */
 export class PrefixedStore implements ObjectStore {
@@ -25,7 +25,7 @@ export class PrefixedStore implements ObjectStore {
     return object && { ...object, key };
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
+  async *list(prefix: string): AsyncGenerator<ListedObject> {
     for await (const object of this.#store.list(this.#prefix + prefix)) {
       yield { ...object, key: object.key.slice(this.#prefix.length) };
     }

@@ -2,12 +2,10 @@ import { openLeveldownStore } from "../../server/host/leveldb/leveldown-store.ts
 import { dataFolder, newestStoreFolder } from "../../server/volume/data-folder.ts";
 import { finishReplacement, freshFolder } from "../../server/volume/replacement.ts";
 import { readVolume } from "../../server/volume/volume-files.ts";
+import { REVISION_BUMP } from "../types/restored-marker.ts";
 import { lastRevision } from "./last-revision.ts";
 import { restoreFetch, type RestoreFetchOptions, type RestoreOutcome } from "./restore-fetch.ts";
 import { RestoreVolume } from "./restore-volume.ts";
-
-/** What revisions are raised by, as etcd's own manual says: more than are written between a backup and its restore. */
-const BUMP = 1_000_000_000;
 
 /**
  * Makes other data for the first member of a running cluster's name. They lie beside the former ones, which are not touched:
@@ -27,10 +25,10 @@ export async function prepareReplacement(options: RestoreFetchOptions, seenRevis
     const marker = await new RestoreVolume(world.disk, place).filledFor(clusterUid, key);
     if (marker) return { kind: "Restored", marker };
   }
-  const aboveRevision = Math.max(await formerRevision(options), seenRevision) + BUMP;
+  const aboveRevision = Math.max(await formerRevision(options), seenRevision) + REVISION_BUMP;
   // What another restore has made there, or not made to its end, is of no use to this one.
   await world.disk.remove(fresh);
-  return restoreFetch({ ...options, dataFolder: fresh, aboveRevision, bump: BUMP });
+  return restoreFetch({ ...options, dataFolder: fresh, aboveRevision, bump: REVISION_BUMP });
 }
 
 /** The newest revision of the former data; 0 if there are none. Clients may have seen it. */

@@ -3,6 +3,7 @@ import { cryptoRandom } from "../../server/host/crypto-random.ts";
 import { SnapshotError } from "../../server/snapshot/snapshot-error.ts";
 import { dataFolder } from "../../server/volume/data-folder.ts";
 import { restoreSnapshot } from "../../server/volume/restore-snapshot.ts";
+import { restoreSpaceBytes } from "../types/restore-space.ts";
 import type { RestoredMarker } from "../types/restored-marker.ts";
 import type { CheckedSnapshot, ExpectedSnapshot } from "./check-snapshot.ts";
 import { fetchStored } from "./fetch-stored.ts";
@@ -12,11 +13,6 @@ import type { ObjectStore, StoredObject } from "./object-store.ts";
 import { RestoreVolume } from "./restore-volume.ts";
 import { storedManifest } from "./stored-manifest.ts";
 import { anotherBackup, expectationOf, missing } from "./verify-backup.ts";
-
-/** The snapshot and the data made of it lie side by side for a while. */
-const COPIES = 2;
-/** The log's first segment is prepared at its full size, and LevelDB needs room to turn in. */
-const RESERVED_BYTES = 160 * 1024 * 1024;
 
 export interface RestoreFetchOptions {
   /** The store is not opened for a volume in which there is nothing to do. */
@@ -83,7 +79,7 @@ async function checkSpace(
 ): Promise<void> {
   let existing = folder;
   while (!(await world.disk.exists(existing))) existing = join(existing, "..");
-  const [free, needed] = [await world.freeBytes(existing), COPIES * size + RESERVED_BYTES];
+  const [free, needed] = [await world.freeBytes(existing), restoreSpaceBytes(size)];
   if (free >= needed) return;
   const sizes = `${String(free)} bytes are free in ${folder} and ${String(needed)} are needed for ${key}`;
   throw new JobError(

@@ -48,6 +48,7 @@ const BY_NAME: Readonly<Record<string, Diagnosis>> = {
     advice: "give the store's ServiceAccount a role, or set credentialsSecretRef",
   },
   RequestTimeTooSkewed: { fault: "Invalid", advice: "synchronize the clocks of this node and the S3 server" },
+  InvalidObjectState: { fault: "Archived", advice: "restore the object from its Glacier class, or use another backup" },
   NoSuchBucket: BUCKET,
   InvalidBucketName: BUCKET,
   PermanentRedirect: REGION,

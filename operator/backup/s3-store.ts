@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
 import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, S3Client } from "@aws-sdk/client-s3";
-import { StoreError, type ObjectStore, type StoredObject } from "./object-store.ts";
+import { StoreError, type ListedObject, type ObjectStore, type StoredObject } from "./object-store.ts";
 import { storeErrorOf } from "./s3-error.ts";
 import type { S3Credentials } from "./s3-credentials.ts";
 import { S3Upload } from "./s3-upload.ts";
@@ -122,7 +122,7 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
+  async *list(prefix: string): AsyncGenerator<ListedObject> {
     for (let token: string | undefined, isFirst = true; isFirst || token !== undefined; isFirst = false) {
       const page = await this.#request(`listing ${prefix}`, () =>
         this.#client.send(
@@ -133,7 +133,10 @@ export class S3Store implements ObjectStore {
           }),
         ),
       );
-      for (const { Key, Size } of page.Contents ?? []) if (Key !== undefined) yield { key: Key, size: Size ?? 0 };
+      for (const { Key: key, Size: size = 0, LastModified, StorageClass } of page.Contents ?? []) {
+        const isArchived = StorageClass === "GLACIER" || StorageClass === "DEEP_ARCHIVE";
+        if (key !== undefined) yield { key, size, modifiedMs: LastModified?.getTime(), isArchived };
+      }
       token = page.NextContinuationToken;
     }
   }

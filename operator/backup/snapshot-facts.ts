@@ -1,4 +1,4 @@
-import { META } from "../../server/backend/buckets.ts";
+import { AUTH, META } from "../../server/backend/buckets.ts";
 import { equalBytes } from "../../server/base/bytes.ts";
 import { crc32c } from "../../server/base/crc32c.ts";
 import { HashKv, KeepSet } from "../../server/mvcc/hash.ts";
@@ -19,6 +19,8 @@ export interface SnapshotFacts {
   readonly hashKv: number;
   /** What `etcdutl snapshot status` prints as hash: over all buckets. */
   readonly statusHash: number;
+  /** The revision of the users and roles. */
+  readonly authRevision: number;
   /** Without the hash at the end of the file. */
   readonly databaseBytes: number;
   /** Empty in files of etcd before 3.6. */
@@ -35,7 +37,7 @@ export async function snapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
   const reader = await BboltReader.open(file);
   const meta = await readMeta(reader, file);
   const history = new History(file, meta);
-  const { statusHash, lastRevision } = await readAll(reader, file, history);
+  const { statusHash, lastRevision, authRevision } = await readAll(reader, file, history);
   const revision = Math.max(1, lastRevision, meta.scheduled, meta.finished);
   const hashKv = await hashOf(reader, file, history, revision);
   const { storageVersion, raftTerm, raftIndex } = meta;
@@ -45,6 +47,7 @@ export async function snapshotFacts(file: DiskFile): Promise<SnapshotFacts> {
     compactRevision: history.compactRevision,
     hashKv,
     statusHash,
+    authRevision,
     databaseBytes,
     storageVersion,
     raftTerm,
@@ -87,12 +90,13 @@ function counter(bytes: Uint8Array | undefined): number {
 
 /** All buckets in order: their hash, and what HashKV needs to know before it begins. */
 async function readAll(reader: BboltReader, file: DiskFile, history: History) {
-  let [statusHash, lastRevision] = [0, 0];
+  let [statusHash, lastRevision, authRevision] = [0, 0, 0];
   for (const bucket of await reader.buckets()) {
     statusHash = crc32c(Buffer.from(bucket), statusHash);
     for await (const rows of reader.rows(bucket)) {
       for (const [key, value] of rows) {
         statusHash = crc32c(value, crc32c(key, statusHash));
+        if (bucket === "auth" && equalBytes(key, AUTH.revision)) authRevision = counter(value);
         if (bucket !== "key") continue;
         const revision = revisionOf(file, key);
         history.see(revision, value);
@@ -100,7 +104,7 @@ async function readAll(reader: BboltReader, file: DiskFile, history: History) {
       }
     }
   }
-  return { statusHash, lastRevision };
+  return { statusHash, lastRevision, authRevision };
 }
 
 async function hashOf(reader: BboltReader, file: DiskFile, history: History, revision: number): Promise<number> {

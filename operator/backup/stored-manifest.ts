@@ -18,21 +18,6 @@ export async function storedManifest(store: ObjectStore, snapshot: string): Prom
   throw foreign(name, parsed.reason);
 }
 
-/** The same, but a manifest that cannot be read counts as none. */
-export async function readableManifest(
-  store: ObjectStore,
-  key: string,
-  log?: (line: string) => void,
-): Promise<Manifest | undefined> {
-  try {
-    return await storedManifest(store, key);
-  } catch (error) {
-    if (!(error instanceof JobError) || error.code !== "Foreign") throw error;
-    log?.(`skipped: ${error.message}`);
-    return undefined;
-  }
-}
-
 function foreign(name: string, reason: string): JobError {
   return new JobError("Foreign", `${name} is not a backup manifest: ${reason}`);
 }

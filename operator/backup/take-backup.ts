@@ -204,6 +204,7 @@ function manifestOf({ place, backupUid, key, source, checked, encryptedFor, part
     compactRevision: facts.compactRevision,
     hashKV: facts.hashKv,
     statusHash: facts.statusHash,
+    authRevision: facts.authRevision,
     raftTerm: facts.raftTerm,
     raftIndex: facts.raftIndex,
     storageVersion: facts.storageVersion,

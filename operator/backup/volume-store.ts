@@ -1,9 +1,17 @@
 import { join } from "node:path";
+import { fileStats } from "../../server/host/disk/file-stats.ts";
 import { makeDurableFolder } from "../../server/volume/durable-folder.ts";
 import type { Disk, DiskFile } from "../../server/ports/disk.ts";
 import { DiskError } from "../../server/ports/disk-error.ts";
 import { diskWords } from "./disk-words.ts";
-import { StoreError, type ObjectSource, type ObjectStore, type StoreFault, type StoredObject } from "./object-store.ts";
+import {
+  StoreError,
+  type ObjectSource,
+  type ListedObject,
+  type ObjectStore,
+  type StoreFault,
+  type StoredObject,
+} from "./object-store.ts";
 
 /** Bytes in memory while an object is written. */
 const COPY_BYTES = 4 * 1024 * 1024;
@@ -65,12 +73,12 @@ export class VolumeStore implements ObjectStore {
     });
   }
 
-  async *list(prefix: string): AsyncGenerator<StoredObject> {
+  async *list(prefix: string): AsyncGenerator<ListedObject> {
     const folder = prefix.slice(0, Math.max(0, prefix.lastIndexOf("/")));
     for (const key of await this.#do(`listing ${prefix}`, () => this.#keysBelow(folder))) {
       if (!key.startsWith(prefix) || key.endsWith(UNFINISHED)) continue;
-      const object = await this.head(key);
-      if (object) yield object;
+      const stats = await this.#do(`looking up ${key}`, () => fileStats(this.#path(key)));
+      if (stats) yield { key, ...stats };
     }
   }
 

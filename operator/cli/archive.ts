@@ -1,8 +1,9 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
+import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
 import { durationMs } from "../types/duration.ts";
 import { PORTS } from "../types/names.ts";
-import { addPlaceFlags } from "./store-flags.ts";
+import { addPlaceFlags, runWork, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
 type Given = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: number; readonly keep: number };
@@ -10,12 +11,8 @@ type Given = Omit<ArchiveFlags, "periodMs" | "keepMs"> & { readonly period: numb
 /** `kvorum-operator archive`: the work of a schedule's archiver. */
 export function addArchiveCommand(program: Command, { out }: Terminal): void {
   const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
-  addPlaceFlags(command)
+  addTimelineFlags(command)
     .requiredOption("--endpoint <urls>", "comma-separated client URLs of the cluster")
-    .requiredOption("--namespace <name>", "namespace of the EtcdCluster")
-    .requiredOption("--cluster <name>", "name of the EtcdCluster")
-    .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
-    .requiredOption("--cluster-id <hex>", "cluster ID that the members must have")
     .requiredOption("--period <duration>", "how often to upload", duration)
     .requiredOption("--keep <duration>", "how far back the archive reaches", duration)
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
@@ -30,6 +27,28 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
         stop.signal,
       );
     });
+}
+
+/** `kvorum-operator archive-verify`: the part of a rehearsal that checks the archive. */
+export function addArchiveVerifyCommand(program: Command, terminal: Terminal): void {
+  const command = program
+    .command("archive-verify")
+    .description("rebuild a revision from the archive, and discard the result");
+  addTimelineFlags(command)
+    .requiredOption("--revision <number>", "revision to rebuild", Number)
+    .option("--work-folder <dir>", "directory for the temporary files", WORK_FOLDER)
+    .action(async (flags: ArchiveVerifyFlags) => {
+      const { archiveVerify } = await import("../backup/archive/archive-verify-command.ts");
+      await runWork(archiveVerify, flags, terminal);
+    });
+}
+
+function addTimelineFlags(command: Command): Command {
+  return addPlaceFlags(command)
+    .requiredOption("--namespace <name>", "namespace of the EtcdCluster")
+    .requiredOption("--cluster <name>", "name of the EtcdCluster")
+    .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
+    .requiredOption("--cluster-id <hex>", "cluster ID of the members");
 }
 
 function duration(text: string): number {

@@ -4,7 +4,7 @@ import { FAILPOINTS } from "../config/failpoints.ts";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { ConnectionError } from "../kube/connection.ts";
 import { ListenError } from "../observability/health-server.ts";
-import { addArchiveCommand } from "./archive.ts";
+import { addArchiveCommand, addArchiveVerifyCommand } from "./archive.ts";
 import { addBackupDeleteCommand } from "./backup-delete.ts";
 import { addBackupFindCommand } from "./backup-find.ts";
 import { addBackupUploadCommand } from "./backup-upload.ts";
@@ -31,6 +31,7 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addBackupFindCommand,
   addRestoreFetchCommand,
   addArchiveCommand,
+  addArchiveVerifyCommand,
   addRehearseCommand,
   addFailpointsCommand,
   addVersionCommand,

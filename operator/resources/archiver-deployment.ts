@@ -2,7 +2,7 @@ import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { archiverName, archiverSelector, clientUrl, FIELD_MANAGER, LABELS, PORTS } from "../types/names.ts";
-import { PROGRAM } from "./backup-commands.ts";
+import { PROGRAM, timelineArguments } from "./backup-commands.ts";
 import { withCertificate } from "./backup-job.ts";
 import type { Container, Labels, PodTemplate, WrittenMeta } from "./kubernetes-objects.ts";
 import type { Platform } from "./platform.ts";
@@ -78,10 +78,7 @@ function podSpec({ schedule, cluster, store }: ArchiveWork, platform: Platform):
     ...plain.args,
     `--endpoint=${clientUrl(metadata, hasTls)}`,
     ...(hasTls ? [`--tls-folder=${TLS_FOLDER}`] : []),
-    `--namespace=${metadata.namespace}`,
-    `--cluster=${metadata.name}`,
-    `--cluster-uid=${metadata.uid}`,
-    `--cluster-id=${status?.clusterID ?? ""}`,
+    ...timelineArguments(cluster, status?.clusterID ?? ""),
     `--period=${schedule.spec.archive?.period ?? ""}`,
     `--keep=${schedule.spec.archive?.keep ?? ""}`,
   ];

@@ -63,6 +63,12 @@ export function findCommand(
   return [PROGRAM, "backup-find", ...args, `--namespace=${namespace}`, `--cluster=${cluster}`, ...uid];
 }
 
+/** The flags that name the archive of a cluster's data with this ID. */
+export function timelineArguments({ metadata }: Pick<EtcdCluster, "metadata">, clusterId: string): readonly string[] {
+  const { namespace, name, uid } = metadata;
+  return [`--namespace=${namespace}`, `--cluster=${name}`, `--cluster-uid=${uid}`, `--cluster-id=${clusterId}`];
+}
+
 /** The command that fetches the snapshot of a restore and checks it: all that needs the store and its keys. */
 export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): readonly string[] {
   return [...backupCommand({ purpose: "verify", ...snapshot }, access), `--keep-folder=${FETCHED_FOLDER}`];

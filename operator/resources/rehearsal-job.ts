@@ -3,8 +3,15 @@ import type { EtcdBackupSchedule } from "../types/etcd-backup-schedule.ts";
 import type { EtcdBackupStore } from "../types/etcd-backup-store.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
-import { ANNOTATIONS, FIELD_MANAGER, LABELS, REHEARSAL_COMPONENT, rehearsalJobName } from "../types/names.ts";
-import { DATA_FOLDER, FETCHED_FOLDER, PROGRAM } from "./backup-commands.ts";
+import {
+  ANNOTATIONS,
+  ARCHIVE_CONTAINER,
+  FIELD_MANAGER,
+  LABELS,
+  REHEARSAL_COMPONENT,
+  rehearsalJobName,
+} from "../types/names.ts";
+import { DATA_FOLDER, FETCHED_FOLDER, PROGRAM, timelineArguments } from "./backup-commands.ts";
 import { jobLimits } from "./job-limits.ts";
 import type { Container, Job, PodSpec, Resources } from "./kubernetes-objects.ts";
 import { DATA_VOLUME } from "./member-claim.ts";
@@ -12,12 +19,14 @@ import type { Platform } from "./platform.ts";
 import { withPodMetadata } from "./pod-metadata.ts";
 import { restorePod } from "./restore-job.ts";
 import { serverArguments } from "./server-arguments.ts";
-import { storePodLabels } from "./store-access.ts";
+import { snapshotAccess, storePodLabels } from "./store-access.ts";
 import { ownerReference } from "./written-meta.ts";
 
 const DISK = "ephemeral-storage";
 /** The fetched snapshot, the restore's copy of it, and the data. */
 const SNAPSHOT_COPIES = 3;
+/** A rebuild also keeps the keys that have changed since its backup. */
+const SNAPSHOT_COPIES_WITH_ARCHIVE = 4;
 /** For the WAL's first segments and LevelDB's compactions. */
 const RESERVED_MIB = 256;
 
@@ -27,6 +36,8 @@ export interface RehearsalWork {
   readonly cluster: Pick<EtcdCluster, "metadata" | "spec">;
   readonly store: EtcdBackupStore;
   readonly backup: EtcdBackup;
+  /** The newest revision that the archive in this store offers. The rehearsal rebuilds it too. */
+  readonly archive?: { readonly clusterId: string; readonly revision: number } | undefined;
 }
 
 /** The Job of a rehearsal. No Service selects its pod, and its member listens only on the loopback interface. */
@@ -64,7 +75,8 @@ export function rehearsalJob(work: RehearsalWork, platform: Platform): Job {
 }
 
 /** The pod of a restore, with an emptyDir in place of the claim. */
-function rehearsalPod({ cluster, store, backup }: RehearsalWork, platform: Platform): PodSpec {
+function rehearsalPod(work: RehearsalWork, platform: Platform): PodSpec {
+  const { cluster, store, backup, archive } = work;
   const { key = "", sha256 = "", hashKV = 0, revision = 0, sizeBytes = 0 } = backup.status ?? {};
   const pod = restorePod({ metadata: cluster.metadata, spec: cluster.spec }, { store, key, sha256 }, platform);
   const command = [
@@ -78,7 +90,8 @@ function rehearsalPod({ cluster, store, backup }: RehearsalWork, platform: Platf
     "--",
     ...serverArguments(cluster.spec),
   ];
-  const diskMib = Math.ceil((SNAPSHOT_COPIES * sizeBytes) / 2 ** 20) + RESERVED_MIB;
+  const copies = archive ? SNAPSHOT_COPIES_WITH_ARCHIVE : SNAPSHOT_COPIES;
+  const diskMib = Math.ceil((copies * sizeBytes) / 2 ** 20) + RESERVED_MIB;
   const containers = pod.containers.map((each): Container => ({
     ...each,
     command,
@@ -87,7 +100,16 @@ function rehearsalPod({ cluster, store, backup }: RehearsalWork, platform: Platf
   const volumes = pod.volumes.map((volume) =>
     volume.name === DATA_VOLUME ? { name: DATA_VOLUME, emptyDir: {} } : volume,
   );
-  return { ...pod, containers, volumes };
+  const initContainers = (pod.initContainers ?? []).flatMap((fetch) => [fetch, ...archiveCheck(fetch, work)]);
+  return { ...pod, initContainers, containers, volumes };
+}
+
+/** It is a copy of the container that fetches, because only that one has the store's keys. */
+function archiveCheck(fetch: Container, { cluster, store, archive }: RehearsalWork): readonly Container[] {
+  if (!archive) return [];
+  const target = [...timelineArguments(cluster, archive.clusterId), `--revision=${String(archive.revision)}`];
+  const command = [PROGRAM, "archive-verify", ...snapshotAccess(store, "Read").args, ...target];
+  return [{ ...fetch, name: ARCHIVE_CONTAINER, command }];
 }
 
 /** Without the request, the Job could fill a node and evict its neighbors. The members' own limit is meant for their logs. */

@@ -5,6 +5,7 @@ import { FIELD_MANAGER, LABELS, sourceJobName } from "../types/names.ts";
 import { backupCommand, findCommand, type StoredSnapshot } from "./backup-commands.ts";
 import { jobLimits } from "./job-limits.ts";
 import type { Job, Labels } from "./kubernetes-objects.ts";
+import { DATA_VOLUME } from "./member-claim.ts";
 import type { Platform } from "./platform.ts";
 import { withPodMetadata } from "./pod-metadata.ts";
 import { snapshotAccess, storeAccess, storePodLabels, type StoreAccess } from "./store-access.ts";
@@ -15,13 +16,15 @@ import { ownerReference } from "./written-meta.ts";
 const RETRIES = 13;
 /** Its result is in the restore's status long before. */
 const KEPT_SECONDS = 3600;
+/** A finished pod keeps the claims that it names from being deleted. */
+const KEPT_WITH_CLAIM_SECONDS = 30;
 
 /** What is to be found out before a restore begins. */
 export type SourceTask =
   /** The newest backup of a cluster. */
   | { readonly purpose: "find" }
-  /** Whether a snapshot is there, and intact to its end. */
-  | ({ readonly purpose: "check" } & StoredSnapshot);
+  /** Whether a snapshot is there and intact, and whether one node can use both the store and the claim that will get the data. */
+  | ({ readonly purpose: "check"; readonly claimName?: string } & StoredSnapshot);
 
 /** What a Job of a restore's source works on. */
 export interface SourceWork {
@@ -46,6 +49,10 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
   };
   const access = (purpose === "find" ? storeAccess : snapshotAccess)(store, "Read");
   const command = task.purpose === "find" ? newestOf(restore, access) : checkOf(task, access);
+  const pod = storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform);
+  const claimName = task.purpose === "check" ? task.claimName : undefined;
+  // The scheduler honors the topology of every volume in a pod. The kubelet skips a volume that no container mounts.
+  const target = claimName === undefined ? [] : [{ name: DATA_VOLUME, persistentVolumeClaim: { claimName } }];
   return {
     apiVersion: "batch/v1",
     kind: "Job",
@@ -58,10 +65,10 @@ export function sourceJob(restore: EtcdRestore, { task, store, cluster }: Source
     spec: {
       ...jobLimits(purpose),
       backoffLimit: RETRIES,
-      ttlSecondsAfterFinished: KEPT_SECONDS,
+      ttlSecondsAfterFinished: claimName === undefined ? KEPT_SECONDS : KEPT_WITH_CLAIM_SECONDS,
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(store) } }, cluster),
-        spec: storeJobPod({ name: purpose, command, access, cluster, resources: jobResources(store) }, platform),
+        spec: { ...pod, volumes: [...pod.volumes, ...target] },
       },
     },
   };

@@ -27,6 +27,9 @@ export const ARCHIVE = {
   },
 } as const satisfies Schema;
 
+/** How many untimed spans the status lists. With more, `recoverableFrom` moves past the oldest ones. */
+export const UNTIMED_MAX = 32;
+
 /** `EtcdBackupSchedule.status.archive`. */
 export const ARCHIVE_STATUS = {
   type: "object",
@@ -38,10 +41,38 @@ export const ARCHIVE_STATUS = {
     recoverableFrom: time("The earliest time from which the archive has no gap. Absent until a backup starts it."),
     time: time("The latest time that can be restored."),
     revision: counter("The latest revision that can be restored."),
+    untimed: {
+      type: "array",
+      description:
+        "The spans in the window during which the archiver could not see the cluster. Their writes can be restored by revision, but not by time.",
+      maxItems: UNTIMED_MAX,
+      "x-kubernetes-list-type": "atomic",
+      items: {
+        type: "object",
+        description: "One span. Both of its ends can be restored.",
+        required: ["from", "to"],
+        properties: {
+          from: time("When the archiver last saw the cluster."),
+          to: time("When the archiver saw the cluster again."),
+        },
+      },
+    },
     lagSeconds: counter(
-      "For how long the cluster may have had writes that are not in the store, rounded down to ten seconds.",
+      "For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.",
     ),
-    lastGap: text("The revisions that were last compacted before the archiver could store them."),
+    lastGap: text(
+      "The newest revisions that were compacted before the archiver read them, or whose segments are lost.",
+    ),
+    skippedBackups: counter("The number of backups whose manifest cannot be read. The archiver's log names them."),
+    previous: {
+      type: "object",
+      description: "Where the archive of the data before the last in-place restore or recovery ends.",
+      required: ["clusterID"],
+      properties: {
+        clusterID: text("The ID of the cluster that had those data, in hex."),
+        revision: counter("The latest revision of those data that could be restored when their archive ended."),
+      },
+    },
   },
 } as const satisfies Schema;
 
@@ -85,6 +116,10 @@ export interface ArchiverState {
   readonly archive: ArchiveStatus;
   /** Set while the archive needs a backup out of turn: why. */
   readonly backupCause?: string;
+  /** Set if no window reaches the last archived revision, so that new writes cannot be restored. */
+  readonly isInterrupted?: boolean;
+  /** Why the archive lacks the revisions in `lastGap`. */
+  readonly gapCause?: string;
   /** Why the archiver cannot read the cluster or write to the store. */
   readonly problem?: { readonly reason: string; readonly message: string };
 }

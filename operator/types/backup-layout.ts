@@ -36,6 +36,11 @@ export function manifestKey(snapshot: string): string {
   return [...snapshot.split("/").slice(0, -1), MANIFEST].join("/");
 }
 
+/** The key of the snapshot in the same folder as a file. */
+export function snapshotBeside(key: string): string {
+  return [...key.split("/").slice(0, -1), SNAPSHOT].join("/");
+}
+
 /**
  * Where a snapshot lies in a folder that hands it from one container to the next: under its key, but for what leads nowhere or out of
  * the folder in a path, which buckets take.

@@ -103,7 +103,7 @@ export const EVENT_REASONS = {
     type: "Warning",
     meaning: "a scheduled backup was skipped, because another is running or its deadline has passed",
   },
-  ArchiveGap: { type: "Warning", meaning: "a compaction removed revisions before the archiver had stored them" },
+  ArchiveGap: { type: "Warning", meaning: "the archive lacks revisions, because of a compaction or a lost segment" },
   RehearsalPassed: { type: "Normal", meaning: "a rehearsal restored a backup, and a member served it" },
   RehearsalFailed: { type: "Warning", meaning: "a rehearsal did not pass" },
   BackupDeleted: { type: "Normal", meaning: "a backup was deleted because of the schedule's retention" },

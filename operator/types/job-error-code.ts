@@ -9,6 +9,10 @@ const JOB_ERRORS = {
   ReferenceNotFound: "MayPass",
   BackupNotFound: "NeedsPerson",
   BackupExists: "NeedsPerson",
+  /** An object is in an archive tier of the store, such as Glacier. */
+  ObjectArchived: "NeedsPerson",
+  /** In a rehearsal: the archive cannot rebuild the revision that the status offers. */
+  ArchiveBroken: "NeedsPerson",
   /** The archive cannot give the time or revision that was asked for. */
   TargetNotCovered: "NeedsPerson",
   NoHealthyMember: "MayPass",

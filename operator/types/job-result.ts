@@ -15,6 +15,7 @@ export type JobResult =
   | ({ readonly ok: true; readonly command: "backup-find" } & FoundBackup)
   | ({ readonly ok: true; readonly command: "restore-fetch" } & RestoreResult)
   | ({ readonly ok: true; readonly command: "rehearse" } & RehearsalPassed)
+  | { readonly ok: true; readonly command: "archive-verify"; readonly revision: number }
   | FailedResult;
 
 /** A backup that was restored, has the right hash, and was served by a member. */
@@ -47,6 +48,8 @@ export interface FoundBackup extends Pick<
   readonly others: readonly string[];
   /** Set if the archive continues after the backup: its last revision. */
   readonly archivedRevision?: number;
+  /** The backups that could not be read, and the cause for the newest of them. */
+  readonly skipped?: { readonly count: number; readonly cause: string };
 }
 
 /** `NotSeed` and `Owned`: there was nothing to do in this pod. */

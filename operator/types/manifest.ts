@@ -36,6 +36,8 @@ export interface Manifest {
   readonly hashKV: number;
   /** As `etcdutl snapshot status` prints it. */
   readonly statusHash: number;
+  /** The revision of the users and roles. Manifests of earlier releases lack it. */
+  readonly authRevision?: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
   readonly storageVersion: string;
@@ -83,6 +85,7 @@ const TEXTS = [
   "verifiedAt",
 ] as const;
 const OPTIONAL_TEXTS = ["backupUID", "encryptedFor", "logTrouble", "note"] as const;
+const OPTIONAL_COUNTERS = ["authRevision"] as const;
 const COUNTERS = [
   "revision",
   "compactRevision",
@@ -94,7 +97,8 @@ const COUNTERS = [
   "parts",
 ] as const;
 // A field of one of the lists and not of the type, or the reverse, does not compile.
-type Listed = (typeof TEXTS)[number] | (typeof OPTIONAL_TEXTS)[number] | (typeof COUNTERS)[number] | "formatVersion";
+type Listed =
+  (typeof TEXTS | typeof OPTIONAL_TEXTS | typeof COUNTERS | typeof OPTIONAL_COUNTERS)[number] | "formatVersion";
 const isComplete: [Exclude<keyof Manifest, Listed>, Exclude<Listed, keyof Manifest>] extends [never, never]
   ? true
   : never = true;
@@ -115,7 +119,10 @@ export function parseManifest(text: string): ParsedManifest {
     COUNTERS.find((name) => !Number.isSafeInteger(value[name]) || Number(value[name]) < -1);
   if (wrong !== undefined) return foreign(`its field ${wrong} is missing or invalid`);
   if (!/^[0-9a-f]{64}$/.test(String(value["sha256"]))) return foreign("its field sha256 is missing or invalid");
-  const optional = OPTIONAL_TEXTS.filter((name) => typeof value[name] === "string");
+  const optional = [
+    ...OPTIONAL_TEXTS.filter((name) => typeof value[name] === "string"),
+    ...OPTIONAL_COUNTERS.filter((name) => Number.isSafeInteger(value[name])),
+  ];
   const fields = ["formatVersion", ...TEXTS, ...optional, ...COUNTERS].map((name) => [name, value[name]]);
   return { kind: "Manifest", manifest: Object.fromEntries(fields) as Manifest };
 }

@@ -51,6 +51,9 @@ export const REHEARSAL_COMPONENT = "rehearsal";
 /** The container that fetches the snapshot for such a Job, before the one of the Job's own name makes the data. */
 export const FETCH_CONTAINER = "fetch";
 
+/** The init container of a rehearsal that rebuilds the newest revision of the archive. */
+export const ARCHIVE_CONTAINER = "archive";
+
 /** Tells such a Job `status.highestRevision`. Not a flag: the members' image may be older, and would refuse it. */
 export const SEEN_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 

@@ -12,3 +12,6 @@ export interface RestoredMarker {
   readonly hashKV: number;
   readonly restoredAt: string;
 }
+
+/** An in-place restore raises the revision by this much, as etcd's manual advises: more than is written between a backup and its restore. */
+export const REVISION_BUMP = 1_000_000_000;

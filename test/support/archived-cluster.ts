@@ -20,13 +20,34 @@ import { atEnd } from "./lifetime.ts";
 import { tempFolder } from "./temp-folder.ts";
 import { waitUntil } from "./wait-until.ts";
 
+/** A folder with an archive tier, as buckets have. */
+class TieredStore extends VolumeStore {
+  /** Keys that are listed as archived. */
+  archived = new Set();
+  /** Those of them that can be read again, as in S3 after a restore. */
+  thawed = new Set();
+  listings = 0;
+
+  async *list(prefix) {
+    if (prefix.startsWith("_archive/")) this.listings++;
+    for await (const object of super.list(prefix)) yield { ...object, isArchived: this.archived.has(object.key) };
+  }
+
+  read(key, position, length) {
+    const isFrozen = this.archived.has(key) && !this.thawed.has(key);
+    return isFrozen
+      ? Promise.reject(new StoreError("Archived", `${key} is archived`))
+      : super.read(key, position, length);
+  }
+}
+
 /** A real member, an encrypted store in a folder, and archivers in this process. */
 export class ArchivedCluster {
   folder = tempFolder();
   root = join(this.folder, "store");
   keyFile = join(this.folder, "key.txt");
   world = jobWorld(() => {});
-  store = new VolumeStore(this.world.disk, this.root);
+  store = new TieredStore(this.world.disk, this.root);
   isStoreDown = false;
   #backups = 0;
 
@@ -45,7 +66,7 @@ export class ArchivedCluster {
   }
 
   /** Returns when the archive has a segment. */
-  async startArchiver() {
+  async startArchiver(options = {}) {
     const feed = changeFeed({ endpoints: this.cluster.endpoints }, this.timeline.clusterId);
     const put = (key, source) =>
       this.isStoreDown
@@ -55,7 +76,8 @@ export class ArchivedCluster {
       get: (store, name) => (name === "put" ? put : store[name]?.bind?.(store)),
     });
     const store = new ArchiveStore(async () => unreliable, this.keyFile, this.world);
-    const archiver = new Archiver({ timeline: this.timeline, feed, store, periodMs: 50, keepMs: 3_600_000, log() {} });
+    const defaults = { timeline: this.timeline, feed, store, periodMs: 50, keepMs: 3_600_000, surveyMs: 200, log() {} };
+    const archiver = new Archiver({ ...defaults, ...options });
     const controller = new AbortController();
     const running = archiver.run(controller.signal).finally(() => feed.close());
     const stop = () => ((this.isStoreDown = false), controller.abort(), running);

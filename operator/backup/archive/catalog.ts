@@ -1,66 +1,108 @@
-import { placeOfSnapshotKey } from "../../types/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/manifest.ts";
+import { listBackups, manifestOf, skipCause, type ListedBackup } from "../list-backups.ts";
 import type { ObjectStore } from "../object-store.ts";
-import { readableManifest } from "../stored-manifest.ts";
 import {
   archivePrefix,
   parseSegmentKey,
+  parseUntimedKey,
   type ArchivedCluster,
   type StoredSegment,
+  type StoredUntimedSpan,
   type Timeline,
 } from "./segment-name.ts";
+
+/** The cause for a file that the listing shows as archived. */
+export const IN_ARCHIVE_TIER = "it is in the store's archive tier";
 
 /** What a store holds of one timeline. */
 export interface Catalog {
   readonly timeline: Timeline;
   /** By their first revision. */
   readonly segments: readonly StoredSegment[];
+  readonly untimed: readonly StoredUntimedSpan[];
   /** The backups that a rebuild can start from, by revision. */
   readonly bases: readonly Manifest[];
+  /** The keys of the segments and bases that cannot be read, each with the cause. */
+  readonly unreadable: ReadonlyMap<string, string>;
+  /** One cause for each backup of the EtcdCluster whose manifest cannot be used. */
+  readonly skipped: readonly string[];
 }
+
+/** The part of a catalog that comes from the archive's own folder. */
+export type ArchiveFolder = Pick<Catalog, "timeline" | "segments" | "untimed" | "unreadable">;
 
 /** Lists the timelines of a cluster that have segments. */
 export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster): Promise<readonly Catalog[]> {
-  const found = new Map<string, { readonly timeline: Timeline; readonly segments: StoredSegment[] }>();
-  for await (const { key, size } of store.list(archivePrefix(cluster))) {
-    const parsed = parseSegmentKey(key);
-    if (!parsed) continue;
-    const { timeline, span } = parsed;
+  const folders = await listArchive(store, cluster);
+  const backups = folders.length === 0 ? [] : await listBackups(store, backupPrefix(cluster));
+  return folders.map((folder) => catalogOf(folder, backups));
+}
+
+/** Lists the folders of a cluster's timelines. It returns the objects in `known` for unchanged segments, which saves memory. */
+export async function listArchive(
+  store: ObjectStore,
+  cluster: ArchivedCluster,
+  known?: ReadonlyMap<string, StoredSegment>,
+): Promise<readonly ArchiveFolder[]> {
+  const folders = new Map<string, ReturnType<typeof emptyFolder>>();
+  for await (const { key, size, isArchived } of store.list(archivePrefix(cluster))) {
+    const [segment, untimed] = [parseSegmentKey(key), parseUntimedKey(key)];
+    const timeline = (segment ?? untimed)?.timeline;
+    if (!timeline) continue;
     const name = `${timeline.clusterUid}/${timeline.clusterId}`;
-    if (!found.has(name)) found.set(name, { timeline, segments: [] });
-    found.get(name)?.segments.push({ ...span, key, size });
+    const folder = folders.get(name) ?? emptyFolder(timeline);
+    folders.set(name, folder);
+    if (untimed) folder.untimed.push({ ...untimed.span, key });
+    if (!segment) continue;
+    const [{ first, last, timeMs }, before] = [segment.span, known?.get(key)];
+    folder.segments.push(before?.size === size ? before : { first, last, timeMs, key, size });
+    if (isArchived) folder.unreadable.set(key, IN_ARCHIVE_TIER);
   }
-  const bases = found.size === 0 ? [] : await readBases(store, cluster);
-  return [...found.values()].map(({ timeline, segments }) => ({
-    timeline,
-    segments: segments.toSorted((a, b) => a.first - b.first || a.timeMs - b.timeMs),
-    bases: basesOf(timeline, bases),
-  }));
+  return [...folders.values()].filter(({ segments }) => segments.length > 0);
+}
+
+/** The prefix of the backups of all clusters with this name, or of one cluster if `clusterUid` is given. */
+export function backupPrefix({ namespace, cluster, clusterUid }: ArchivedCluster): string {
+  return `${namespace}/${cluster}/${clusterUid === undefined ? "" : `${clusterUid}/`}`;
 }
 
 /**
- * The manifests of the backups that were taken from a running member. A volume may hold writes that were never committed,
- * and a rebuilt backup is new by its date and old by its data. `known` saves reading a manifest twice.
+ * Adds a timeline's backups to its folder. Only backups from a running member count: a volume may hold writes that were
+ * never committed, and a rebuilt backup is new by its date and old by its data.
  */
-export async function readBases(
-  store: ObjectStore,
-  { namespace, cluster, clusterUid }: ArchivedCluster,
-  known: readonly Manifest[] = [],
-): Promise<readonly Manifest[]> {
-  const manifests: Manifest[] = [];
-  for await (const { key } of store.list(
-    `${namespace}/${cluster}/${clusterUid === undefined ? "" : `${clusterUid}/`}`,
-  )) {
-    if (!placeOfSnapshotKey(key)) continue;
-    const manifest = known.find((each) => each.key === key) ?? (await readableManifest(store, key));
-    if (manifest && !manifest.endpoint.startsWith(VOLUME_SCHEME)) manifests.push(manifest);
+export function catalogOf(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
+  const { clusterUid, clusterId } = folder.timeline;
+  const unreadable = new Map(folder.unreadable);
+  const bases: Manifest[] = [];
+  const skipped: string[] = [];
+  for (const backup of backups.filter(({ place }) => place.clusterUid === clusterUid)) {
+    const { key, snapshot, manifestFile } = backup;
+    const manifest = manifestOf(backup);
+    if (!manifest && manifestFile) skipped.push(skipCause(backup));
+    if (manifest?.clusterID !== clusterId || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
+    bases.push({ ...manifest, key });
+    if (snapshot?.isArchived) unreadable.set(key, IN_ARCHIVE_TIER);
+    if (snapshot?.size !== manifest.sizeBytes) unreadable.set(key, "its size differs from that in its manifest");
   }
-  return manifests;
+  return {
+    ...folder,
+    segments: folder.segments.toSorted((a, b) => a.first - b.first || a.timeMs - b.timeMs),
+    bases: bases.toSorted((a, b) => a.revision - b.revision || Date.parse(a.completedAt) - Date.parse(b.completedAt)),
+    unreadable,
+    skipped,
+  };
 }
 
-/** Those of the manifests that belong to a timeline, by revision. */
-export function basesOf({ clusterUid, clusterId }: Timeline, manifests: readonly Manifest[]): readonly Manifest[] {
-  return manifests
-    .filter(({ clusterUID, clusterID }) => clusterUID === clusterUid && clusterID === clusterId)
-    .toSorted((a, b) => a.revision - b.revision || Date.parse(a.completedAt) - Date.parse(b.completedAt));
+/** A catalog without the files that cannot be read. */
+export function readablePart(catalog: Catalog): Catalog {
+  const { segments, bases, unreadable } = catalog;
+  if (unreadable.size === 0) return catalog;
+  const isReadable = ({ key }: { readonly key: string }): boolean => !unreadable.has(key);
+  return { ...catalog, segments: segments.filter(isReadable), bases: bases.filter(isReadable), unreadable: new Map() };
+}
+
+function emptyFolder(timeline: Timeline) {
+  const segments: StoredSegment[] = [];
+  const untimed: StoredUntimedSpan[] = [];
+  return { timeline, segments, untimed, unreadable: new Map<string, string>() };
 }

@@ -1,15 +1,43 @@
 import type { Manifest } from "../../types/manifest.ts";
-import type { Catalog } from "./catalog.ts";
-import type { Mark } from "./segment-format.ts";
-import type { StoredSegment } from "./segment-name.ts";
+import { readablePart, type Catalog } from "./catalog.ts";
+import type { StoredSegment, TimeSpan } from "./segment-name.ts";
 
-/** After a backup has completed, the next mark is at most this late. */
-const MARK_DELAY_MS = 2000;
+/** A mark that is this much later than a backup's completion has at least the backup's revision, even if clocks differ. */
+const CLOCK_MARGIN_MS = 2000;
 
 /** A stretch of a timeline in which every revision can be restored: from a backup to the last segment before a gap. */
 export interface Window {
-  readonly from: Mark;
-  readonly to: Mark;
+  readonly first: number;
+  readonly last: number;
+  /** The times that can be restored. Both ends are marks. Undefined until a segment has a mark from after the backup. */
+  readonly times: TimeSpan | undefined;
+  /** The exceptions within `times`, oldest first. Their ends are marks too, and can be restored. */
+  readonly untimed: readonly TimeSpan[];
+}
+
+/** Revisions that no readable segment has. */
+export interface Gap {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The windows of a timeline, oldest first. They decide both what the status offers and what a rebuild accepts. */
+export function windowsOf(catalog: Catalog): readonly Window[] {
+  const { segments, bases, untimed } = readablePart(catalog);
+  const windows: Window[] = [];
+  for (const { revision: first, completedAt } of bases) {
+    if (first <= (windows.at(-1)?.last ?? 0)) continue;
+    const last = chainFrom(segments, first).at(-1)?.last ?? first;
+    const times = markedTimes(segments, { first, last }, Date.parse(completedAt) + CLOCK_MARGIN_MS);
+    windows.push({ first, last, times, untimed: times ? spansWithin(untimed, times) : [] });
+  }
+  return windows;
+}
+
+/** The newest backup from which the segments reach a revision. Undefined if no window has the revision. */
+export function baseFor(catalog: Catalog, revision: number): Manifest | undefined {
+  if (!windowsOf(catalog).some(({ first, last }) => first <= revision && revision <= last)) return undefined;
+  return readablePart(catalog).bases.findLast((base) => base.revision <= revision);
 }
 
 /** The segments that lead on from a revision without a gap, up to `until`. Where two archivers overlap, it takes the first. */
@@ -29,40 +57,42 @@ export function chainFrom(
   return chain;
 }
 
-/** The windows of a timeline, oldest first. */
-export function windowsOf({ segments, bases }: Pick<Catalog, "segments" | "bases">): readonly Window[] {
-  const windows: Window[] = [];
-  // Segments that were read from the cluster's history have no time.
-  const marked = segments.filter(({ timeMs }) => timeMs > 0);
-  const firstMarkMs = marked.reduce((first, { timeMs }) => Math.min(first, timeMs), Infinity);
-  for (const { revision, completedAt } of bases) {
-    if (revision <= (windows.at(-1)?.to[1] ?? 0)) continue;
-    const last = chainFrom(segments, revision).at(-1)?.last ?? revision;
-    const fromMs = Math.max(Date.parse(completedAt) + MARK_DELAY_MS, marked.length > 0 ? firstMarkMs : 0);
-    const times = marked
-      .filter((segment) => segment.last >= revision && segment.last <= last)
-      .map(({ timeMs }) => timeMs);
-    const toMs = times.reduce((a, b) => Math.max(a, b), times[0] ?? fromMs);
-    windows.push({ from: [fromMs, revision], to: [toMs, last] });
+/** The highest revision of all segments, readable or not. It is 0 without segments. */
+export function lastRevision({ segments }: Pick<Catalog, "segments">): number {
+  return segments.reduce((end, { last }) => Math.max(end, last), 0);
+}
+
+/** The newest gap between the first and the last revision of a timeline's segments. */
+export function lastGap(catalog: Catalog): Gap | undefined {
+  const [oldest] = catalog.segments;
+  if (!oldest) return undefined;
+  const end = lastRevision(catalog);
+  const withRows = readablePart(catalog).segments.filter(({ first, last }) => first <= last);
+  let [reached, gap]: [number, Gap | undefined] = [oldest.first - 1, undefined];
+  for (const { first, last } of [...withRows, { first: end + 1, last: end }]) {
+    if (first > reached + 1) gap = { first: reached + 1, last: first - 1 };
+    reached = Math.max(reached, last);
   }
-  return windows;
+  return gap;
 }
 
-/** The newest backup from which the segments reach a revision. */
-export function baseFor({ segments, bases }: Catalog, revision: number): Manifest | undefined {
-  const base = bases.findLast((each) => each.revision <= revision);
-  const reached = base && (chainFrom(segments, base.revision, revision).at(-1)?.last ?? base.revision);
-  return reached !== undefined && reached >= revision ? base : undefined;
+function markedTimes(segments: readonly StoredSegment[], { first, last }: Gap, notBeforeMs: number): Window["times"] {
+  let [fromMs, toMs] = [Infinity, 0];
+  for (const segment of segments) {
+    if (segment.last < first || segment.last > last || !(segment.timeMs >= notBeforeMs)) continue;
+    [fromMs, toMs] = [Math.min(fromMs, segment.timeMs), Math.max(toMs, segment.timeMs)];
+  }
+  return toMs === 0 ? undefined : { fromMs, toMs };
 }
 
-/**
- * The segments that retention deletes: those that the newest backup older than `keepMs` has made unnecessary, or else the
- * oldest backup. Without a backup, or once a timeline has ended long ago, their own age decides.
- */
-export function expiredSegments({ segments, bases }: Catalog, keepMs: number, nowMs: number): readonly StoredSegment[] {
-  const isOld = (timeMs: number): boolean => nowMs - timeMs > keepMs;
-  const cut = bases.findLast(({ completedAt }) => isOld(Date.parse(completedAt))) ?? bases[0];
-  if (!cut || segments.every(({ timeMs }) => isOld(timeMs))) return segments.filter(({ timeMs }) => isOld(timeMs));
-  // A segment without rows still shows that nothing was written after the backup.
-  return segments.filter(({ last, timeMs }) => last <= cut.revision && timeMs < Date.parse(cut.startedAt));
+/** Cuts the spans to `times`, and joins those that overlap. */
+function spansWithin(spans: readonly TimeSpan[], times: TimeSpan): readonly TimeSpan[] {
+  const joined: TimeSpan[] = [];
+  for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const [fromMs, toMs] = [Math.max(span.fromMs, times.fromMs), Math.min(span.toMs, times.toMs)];
+    if (fromMs >= toMs) continue;
+    const before = fromMs < (joined.at(-1)?.toMs ?? 0) ? joined.pop() : undefined;
+    joined.push({ fromMs: before?.fromMs ?? fromMs, toMs: Math.max(before?.toMs ?? 0, toMs) });
+  }
+  return joined;
 }

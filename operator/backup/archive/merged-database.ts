@@ -1,4 +1,4 @@
-import { AUTH, META } from "../../../server/backend/buckets.ts";
+import { META } from "../../../server/backend/buckets.ts";
 import { decodeRevision, encodeRevision, type RevisionKey } from "../../../server/backend/revision.ts";
 import { must } from "../../../server/base/assert.ts";
 import { equalBytes } from "../../../server/base/bytes.ts";
@@ -9,6 +9,7 @@ import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import { databasePieces, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
 import { MIN_LEAF_BYTES } from "../../../server/snapshot/reserved-layout.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { JobError } from "../job-error.ts";
 import type { NewerRows } from "./newer-rows.ts";
 
 /** The time of a lease that had expired before the archiver could ask for it. */
@@ -25,30 +26,36 @@ export interface MergeParts {
 
 /** The database that the cluster would have if it had stopped at the target and been compacted there, in pieces. */
 export async function* mergedDatabase(parts: MergeParts): AsyncGenerator<Uint8Array> {
-  await noteBaseHistory(parts);
+  const revision = await noteBaseHistory(parts);
+  // A wrong revision in the manifest would skip writes, or repeat them.
+  if (revision !== parts.baseRevision)
+    throw new JobError(
+      "Damaged",
+      `it has revision ${String(revision)}, and its manifest says ${String(parts.baseRevision)}`,
+    );
   const buckets = await parts.base.buckets();
   const layout = await layOutDatabase(buckets, slices(parts, buckets), MIN_LEAF_BYTES);
   yield* databasePieces(layout, buckets, slices(parts, buckets));
 }
 
-/** The revision of the users and roles in a database. */
-export async function authRevisionOf(reader: BboltReader): Promise<number> {
-  const value = await valueOf(reader, "auth", AUTH.revision);
-  return value ? Number(Buffer.from(value).readBigUInt64BE()) : 0;
-}
-
-/** Up to its last compaction, the base has one row for each key. Only the keys with later rows have to be remembered. */
-async function noteBaseHistory({ base, baseRevision, changed }: MergeParts): Promise<void> {
+/**
+ * Up to its last compaction, the base has one row for each key. Only the keys with later rows have to be remembered.
+ * Returns the base's revision.
+ */
+async function noteBaseHistory({ base, baseRevision, changed }: MergeParts): Promise<number> {
   const compacted = await valueOf(base, "meta", META.finishedCompactRevision);
+  const scheduled = await valueOf(base, "meta", META.scheduledCompactRevision);
   const finished = compacted ? revisionOf(compacted).main : 0;
-  if (finished >= baseRevision) return;
+  let newest = Math.max(1, finished, scheduled ? revisionOf(scheduled).main : 0);
   for await (const rows of base.rows("key"))
     for (const [name, record] of rows) {
       const revision = revisionOf(name);
       if (revision.main <= finished) continue;
+      newest = Math.max(newest, revision.main);
       const { key } = decodeRecord(record);
       if ((changed.get(key)?.main ?? 0) <= baseRevision) changed.set(key, revision);
     }
+  return newest;
 }
 
 async function* slices(parts: MergeParts, buckets: readonly string[]): AsyncGenerator<readonly SnapshotRow[]> {

@@ -3,12 +3,13 @@ import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
-import { JobError } from "../job-error.ts";
+import { readablePart } from "./catalog.ts";
 import { chainFrom } from "./coverage.ts";
-import { damagedSegment, type Point } from "./resolve-target.ts";
+import type { Point } from "./resolve-target.ts";
 import type { Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { readSegment, type SegmentStore } from "./segment-store.ts";
+import { UnreadableFilesError } from "./unreadable-files.ts";
 
 const SEGMENTS_IN_FLIGHT = 3;
 /** A kept row on disk: the lengths of its key and its record, and then both. */
@@ -34,23 +35,24 @@ export class NewerRows {
     this.#changed = changed;
   }
 
-  /** Reads the segments from `baseRevision` to the target. If any is damaged, the error names the earliest. */
+  /** Reads the segments from `baseRevision` to the target. If any is damaged, the error has all that are. */
   async read(from: SegmentStore, { catalog, revision }: Point, baseRevision: number): Promise<void> {
-    const chain = chainFrom(catalog.segments, baseRevision, revision);
+    const chain = chainFrom(readablePart(catalog).segments, baseRevision, revision);
     const fetch = (segment: StoredSegment): Promise<Segment | Error> =>
       readSegment(from, segment).catch((error: unknown) => error as Error);
     const ahead = chain.slice(-SEGMENTS_IN_FLIGHT).map(fetch);
-    let damage: JobError | undefined;
+    const damaged = new Map<string, string>();
     for (const [at, stored] of [...chain.entries()].toReversed()) {
       const segment = await ahead.pop();
       from.world.countBytes?.(stored.size);
       const upcoming = chain[at - SEGMENTS_IN_FLIGHT];
       if (upcoming) ahead.unshift(fetch(upcoming));
-      if (segment instanceof JobError && segment.code === "Damaged") damage = damagedSegment(catalog, stored, segment);
+      if (segment instanceof UnreadableFilesError && segment.code === "Damaged")
+        for (const [key, cause] of segment.causes) damaged.set(key, cause);
       else if (segment instanceof Error) throw segment;
       else if (segment) await this.#keep(segment, chain[at - 1]?.last ?? baseRevision, revision);
     }
-    if (damage) throw damage;
+    if (damaged.size > 0) throw new UnreadableFilesError("Damaged", damaged);
   }
 
   /** The kept rows in the order of their revisions. */

@@ -1,6 +1,7 @@
 import { encodeRecord, encodeTombstone } from "../../../server/mvcc/record-codec.ts";
 import type { KeyChange } from "../../etcd/change-feed.ts";
-import { encodeRows, type Mark, type SegmentRow } from "./segment-format.ts";
+import { encodeRows, isUntimed, type Mark, type SegmentRow } from "./segment-format.ts";
+import type { TimeSpan } from "./segment-name.ts";
 
 /** More than a day of marks. Beyond it, the times of further writes are not noted. */
 const MARKS_MAX = 100_000;
@@ -20,12 +21,14 @@ export class OpenSegment {
   bytes = 0;
   #first: number;
   #rows: Uint8Array[] = [];
-  #marks: Mark[] = [];
+  #marks: Mark[];
   /** The pieces of a response that has not arrived in full. */
   #partial: Uint8Array[] = [];
   #position: { readonly main: number; readonly sub: number };
 
-  constructor(revision: number) {
+  /** `marks` are those that the previous segment passes on. */
+  constructor(revision: number, marks: readonly Mark[] = []) {
+    this.#marks = [...marks];
     this.last = revision;
     this.#first = revision + 1;
     this.#position = { main: revision, sub: 0 };
@@ -77,10 +80,14 @@ export class OpenSegment {
     this.#position = { main: this.last, sub: 0 };
   }
 
-  /** Of several marks with one revision, the first and the last say all. */
-  mark(mark: Mark): void {
+  /** Adds a mark, and returns the time since the previous one if that is untimed. */
+  mark(mark: Mark): TimeSpan | undefined {
+    const before = this.#marks.at(-1);
+    // Of several marks with one revision, the first and the last say all.
     if (this.#marks.at(-2)?.[1] === mark[1]) this.#marks.pop();
-    if (this.#marks.length < MARKS_MAX) this.#marks.push(mark);
+    if (this.#marks.length >= MARKS_MAX) return undefined;
+    this.#marks.push(mark);
+    return before && isUntimed(before, mark) ? { fromMs: before[0], toMs: mark[0] } : undefined;
   }
 
   /** Ends this segment and begins the next. Marks of revisions that have not arrived stay for later. */
@@ -88,8 +95,9 @@ export class OpenSegment {
     const { last } = this;
     const marks = this.#marks.filter(([, revision]) => revision <= last);
     const sealed = { first: this.#first, last, rows: this.#rows, marks };
-    // Each segment begins with the last mark of the one before, so none is without a time.
-    this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
+    // Each segment begins with the last mark of the one before, so none is without a time. A segment without rows passes all
+    // its marks on, because its loss leaves no gap that a listing would show.
+    if (this.hasRows) this.#marks = this.#marks.slice(Math.max(0, marks.length - 1));
     [this.#first, this.#rows, this.bytes] = [last + 1, [], 0];
     return sealed;
   }

@@ -10,11 +10,13 @@ import { snapshotFacts } from "../snapshot-facts.ts";
 import { spoolDatabase, type SpooledFile } from "../spool.ts";
 import type { FetchedSnapshot } from "../volume-snapshot.ts";
 import { readCatalogs, type Catalog } from "./catalog.ts";
-import { authRevisionOf, mergedDatabase } from "./merged-database.ts";
+import { mergedDatabase } from "./merged-database.ts";
 import { NewerRows } from "./newer-rows.ts";
+import { unreadableText } from "./not-covered.ts";
 import { resolveTarget, type Point } from "./resolve-target.ts";
 import type { ArchivedCluster } from "./segment-name.ts";
 import type { SegmentStore } from "./segment-store.ts";
+import { avoidingUnreadable, readingFile } from "./unreadable-files.ts";
 
 /** Builds the snapshot of a moment from the newest backup before it and the archive's segments. */
 export async function rebuildSnapshot(
@@ -23,20 +25,32 @@ export async function rebuildSnapshot(
   target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
+  return avoidingUnreadable(await catalogsOf(from, cluster, target), async (catalogs) =>
+    rebuild(from, await resolveTarget(from, catalogs, target), workFolder),
+  );
+}
+
+async function rebuild(
+  from: SegmentStore,
+  { base, ...point }: Point & { readonly base: Manifest },
+  workFolder: string,
+): Promise<FetchedSnapshot> {
   const { disk, log, now } = from.world;
   const startedAt = now();
-  const { base, ...point } = await resolveTarget(from, await catalogsOf(from, cluster, target), target);
   log(`rebuilding revision ${String(point.revision)} from ${base.key}, which has revision ${String(base.revision)}`);
   await requireRoom(from.world, workFolder, 2 * base.sizeBytes, "for the backup and the rebuilt snapshot");
   const [basePath, rowsPath] = [join(workFolder, "base.db"), join(workFolder, "rows")];
   try {
-    const { spooled, haveUsersChanged } = await merge(from, point, base, { basePath, rowsPath, workFolder });
+    const { spooled, authRevision } = await merge(from, point, base, { basePath, rowsPath, workFolder });
     const facts = await snapshotFacts(spooled.file);
     const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
-    const users = haveUsersChanged
-      ? ". Users or roles changed after that backup, and the snapshot has the earlier ones"
-      : "";
-    const note = `It was rebuilt from the backup ${base.backupName} and the archive${users}`;
+    const users =
+      authRevision > facts.authRevision
+        ? ". Users or roles changed after that backup, and the snapshot has the earlier ones"
+        : "";
+    const time =
+      point.markedMs === undefined ? "" : `, as the cluster was at ${new Date(point.markedMs).toISOString()}`;
+    const note = `It was rebuilt from the backup ${base.backupName} and the archive${time}${users}${unreadableText([point.catalog])}`;
     const source = { endpoint: ARCHIVE_ENDPOINT, memberId, clusterId, clusterUid, serverVersion, etcdVersion, note };
     return { source, startedAt, spooled, facts };
   } finally {
@@ -62,7 +76,7 @@ async function merge(
   point: Point,
   { key, sizeBytes, sha256, encryptedFor, revision: baseRevision }: Manifest,
   { basePath, rowsPath, workFolder }: Readonly<Record<"basePath" | "rowsPath" | "workFolder", string>>,
-): Promise<{ readonly spooled: SpooledFile; readonly haveUsersChanged: boolean }> {
+): Promise<{ readonly spooled: SpooledFile; readonly authRevision: number }> {
   const { disk, log } = from.world;
   await using files = new AsyncDisposableStack();
   await disk.remove(rowsPath);
@@ -73,15 +87,13 @@ async function merge(
   );
   await newer.read(from, point, baseRevision);
   log(`the archive changes ${String(changed.size)} keys; fetching the backup`);
-  await fetchDecrypted({
-    ...from,
-    object: { key, size: sizeBytes },
-    path: basePath,
-    expected: { name: key, sha256, encryptedFor },
+  const spooled = await readingFile(key, async () => {
+    const expected = { name: "the snapshot", sha256, encryptedFor };
+    await fetchDecrypted({ ...from, object: { key, size: sizeBytes }, path: basePath, expected });
+    const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
+    log("merging the backup and the archive");
+    const pieces = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
+    return spoolDatabase(disk, join(workFolder, "snapshot.db"), pieces);
   });
-  const base = await BboltReader.open(files.adopt(await disk.open(basePath, "read"), (file) => file.close()));
-  log("merging the backup and the archive");
-  const pieces = mergedDatabase({ base, baseRevision, newer, changed, target: point.revision });
-  const haveUsersChanged = (newer.authRevision ?? 0) > (await authRevisionOf(base));
-  return { spooled: await spoolDatabase(disk, join(workFolder, "snapshot.db"), pieces), haveUsersChanged };
+  return { spooled, authRevision: newer.authRevision ?? 0 };
 }

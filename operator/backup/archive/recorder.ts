@@ -3,7 +3,7 @@ import { messageOf } from "../../../server/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
 import { LeaseTimes } from "./lease-times.ts";
 import { OpenSegment } from "./open-segment.ts";
-import { encodeSegment, type Mark } from "./segment-format.ts";
+import { encodeSegment, MARK_DISTANCE_MAX_MS, type Mark } from "./segment-format.ts";
 import type { Uploader } from "./uploader.ts";
 
 const SEGMENT_BYTES = 8 * 2 ** 20;
@@ -23,27 +23,34 @@ export interface RecorderOptions {
   readonly log: (line: string) => void;
 }
 
+/** Where the archive ends: its last revision, and the marks that its last segment passes on. */
+export interface RecorderStart {
+  readonly revision: number;
+  readonly marks: readonly Mark[];
+}
+
 /** Watches a cluster, and cuts its changes into segments. It only reads, so nothing here can hold the cluster up. */
 export class Recorder {
-  lastGap: string | undefined;
   /** The latest read of the cluster's revision. */
   latest: Mark | undefined;
-  /** When a change of users or roles was last noticed. */
-  usersChangedMs = 0;
+  /** The latest read of the revision of the users and roles. */
+  authRevision: number | undefined;
   readonly #options: RecorderOptions;
   readonly #open: OpenSegment;
   #leases: LeaseTimes;
   #failure: { readonly message: string; readonly atMs: number } | undefined;
-  #authRevision: number | undefined;
   /** The first segment is stored at once, so that the archive has a beginning. */
-  #sealedMs = -Infinity;
+  #isMarkWanted = true;
+  #sealedMs = performance.now();
+  /** The time of the last segment's latest mark. */
+  #sealedMarkMs: number;
   /** Whether the last segment has a mark of its last revision. */
   #isLastMarked = false;
 
-  /** Starts after `revision`. */
-  constructor(options: RecorderOptions, revision: number) {
+  constructor(options: RecorderOptions, { revision, marks }: RecorderStart) {
     this.#options = options;
-    this.#open = new OpenSegment(revision);
+    this.#open = new OpenSegment(revision, marks);
+    this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
     this.#leases = new LeaseTimes(options.feed);
   }
 
@@ -51,6 +58,11 @@ export class Recorder {
   get problem(): string | undefined {
     const isOver = this.#failure && (this.latest?.[0] ?? 0) - this.#failure.atMs >= QUIET_MS;
     return isOver ? undefined : this.#failure?.message;
+  }
+
+  /** Ends the open segment at the next mark, whatever the period. */
+  storeNextMark(): void {
+    this.#isMarkWanted = true;
   }
 
   /** Runs until the signal, and then hands over what is left. */
@@ -62,7 +74,6 @@ export class Recorder {
       this.#repeat(signal, AUTH_EVERY_MS, () => this.#readAuth()),
       this.#repeat(signal, periodMs, () => this.#sealIfDue()),
     ]);
-    this.#open.dropPartial();
     this.#seal();
   }
 
@@ -92,6 +103,8 @@ export class Recorder {
       }
     } finally {
       this.#open.dropPartial();
+      // The members may have stopped for good, so their last writes do not wait for the period.
+      if (this.#open.hasRows) this.#seal();
     }
   }
 
@@ -99,8 +112,8 @@ export class Recorder {
     const revision = await this.#options.feed.revision();
     this.#open.dropPartial();
     if (this.#open.hasRows) this.#seal();
-    this.lastGap = `revisions ${String(this.#open.last + 1)} to ${String(revision)}, noticed at ${new Date().toISOString()}`;
-    this.#options.log(`a compaction overtook the archiver, so the archive lacks ${this.lastGap}`);
+    const gap = `revisions ${String(this.#open.last + 1)} to ${String(revision)}`;
+    this.#options.log(`a compaction overtook the archiver, so the archive lacks ${gap}`);
     this.#open.skipTo(revision);
     this.#open.mark([Date.now(), revision]);
     this.#seal();
@@ -108,36 +121,40 @@ export class Recorder {
 
   /** The time is taken after the response, so a mark includes no write that was made after its time. */
   async #mark(): Promise<void> {
-    const revision = await this.#options.feed.revision();
+    const { feed, uploader } = this.#options;
+    const askedMs = performance.now();
+    const revision = await feed.revision();
+    // A late response may lack the writes of the whole wait.
+    if (performance.now() - askedMs > MARK_DISTANCE_MAX_MS) return;
     this.latest = [Date.now(), revision];
-    this.#open.mark(this.latest);
-    if (this.#sealedMs === -Infinity) this.#sealIfDue();
+    const untimed = this.#open.mark(this.latest);
+    if (untimed) uploader.addUntimed(untimed);
+    if (this.#isMarkWanted) this.#sealIfDue();
   }
 
   async #readAuth(): Promise<void> {
-    const revision = await this.#options.feed.authRevision();
-    if (revision !== (this.#authRevision ?? revision)) this.usersChangedMs = Date.now();
-    this.#authRevision = revision;
+    this.authRevision = await this.#options.feed.authRevision();
   }
 
   /** A last segment after the writes have ended has the mark that gives them a time. */
   #sealIfDue(): void {
-    const { uploader } = this.#options;
-    const isIdleDue = performance.now() - this.#sealedMs >= IDLE_PERIOD_MS || !this.#isLastMarked;
-    if (this.#open.hasRows || (isIdleDue && this.#open.markedMs !== undefined && uploader.isEmpty)) this.#seal();
+    const isIdleDue = this.#isMarkWanted || !this.#isLastMarked || performance.now() - this.#sealedMs >= IDLE_PERIOD_MS;
+    if (this.#open.hasRows || (isIdleDue && this.#options.uploader.isEmpty)) this.#seal();
   }
 
   #seal(): void {
-    if (this.#open.isIncomplete) return;
+    const hasNewMark = (this.#open.markedMs ?? 0) > this.#sealedMarkMs;
+    if (this.#open.isIncomplete || !(this.#open.hasRows || hasNewMark)) return;
     const { feed, uploader, clusterId: clusterID } = this.#options;
     const { first, last, rows, marks } = this.#open.seal();
-    if (rows.length === 0 && marks.length === 0) return;
-    const [leases, authRevision = 0] = [this.#leases.finish(), this.#authRevision];
+    const [leases, authRevision = 0] = [this.#leases.finish(), this.authRevision];
     this.#leases = new LeaseTimes(feed);
     this.#sealedMs = performance.now();
+    this.#sealedMarkMs = marks.at(-1)?.[0] ?? 0;
+    this.#isMarkWanted &&= !hasNewMark;
     this.#isLastMarked = marks.at(-1)?.[1] === last;
     uploader.add({
-      span: { first, last, timeMs: marks.at(-1)?.[0] ?? 0 },
+      span: { first, last, timeMs: this.#sealedMarkMs },
       rawBytes: rows.reduce((sum, { length }) => sum + length, 0),
       bytes: leases.then((times) =>
         encodeSegment({ clusterID, first, last, marks, leases: times, authRevision }, rows),

@@ -16,6 +16,14 @@ const [IS_TOMBSTONE, STARTS_REVISION] = [1, 2];
 /** At this time, the cluster had at least this revision, and had it at most an instant before. */
 export type Mark = readonly [timeMs: number, revision: number];
 
+/** Marks come every second. If two are further apart than this, it is unknown when the writes between them were made. */
+export const MARK_DISTANCE_MAX_MS = 3000;
+
+/** Whether two neighboring marks leave it unknown which revision the cluster had between them. */
+export function isUntimed(before: Mark, after: Mark): boolean {
+  return before[1] !== after[1] && after[0] - before[0] > MARK_DISTANCE_MAX_MS;
+}
+
 /** What a segment says besides its rows. */
 export interface SegmentHeader {
   readonly clusterID: string;

@@ -2,6 +2,7 @@
 const ROOT = "_archive";
 const DIGITS = 16;
 const FILE = /^(\d{16})-(\d{16})-(\d{13})-[0-9a-f]{8}\.seg$/;
+const UNTIMED_FILE = /^(\d{13})-(\d{13})-[0-9a-f]{8}\.untimed$/;
 
 /** One unbroken history of revisions. An in-place restore and a recovery each start another, with a new cluster ID. */
 export interface Timeline {
@@ -25,6 +26,17 @@ export interface StoredSegment extends SegmentSpan {
   readonly size: number;
 }
 
+/** Unix milliseconds. */
+export interface TimeSpan {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** The time between two marks that are too far apart to tell when the writes between them were made. */
+export interface StoredUntimedSpan extends TimeSpan {
+  readonly key: string;
+}
+
 /** The prefix of the segments of all clusters with this name, or of one cluster if `clusterUid` is given. */
 export function archivePrefix({ namespace, cluster, clusterUid }: ArchivedCluster): string {
   return `${[ROOT, namespace, cluster, ...(clusterUid === undefined ? [] : [clusterUid])].join("/")}/`;
@@ -40,15 +52,41 @@ export interface ArchivedCluster {
 /** The key of a segment. `writer` keeps two archivers from choosing the same one. */
 export function segmentKey(timeline: Timeline, { first, last, timeMs }: SegmentSpan, writer: string): string {
   const numbers = [first, last].map((revision) => String(revision).padStart(DIGITS, "0"));
-  const name = [...numbers, String(timeMs).padStart(13, "0"), writer].join("-");
-  return `${archivePrefix(timeline)}${timeline.clusterId}/${name}.seg`;
+  return keyIn(timeline, `${[...numbers, timeText(timeMs), writer].join("-")}.seg`);
 }
 
 /** The inverse of `segmentKey`. Undefined for any other key. */
 export function parseSegmentKey(key: string): { readonly timeline: Timeline; readonly span: SegmentSpan } | undefined {
+  const { timeline, numbers: [first = 0, last = 0, timeMs = 0] = [] } = parseKey(key, FILE) ?? {};
+  return timeline && { timeline, span: { first, last, timeMs } };
+}
+
+/** The key of the file that shows an untimed span in a listing. */
+export function untimedKey(timeline: Timeline, { fromMs, toMs }: TimeSpan, writer: string): string {
+  return keyIn(timeline, `${timeText(fromMs)}-${timeText(toMs)}-${writer}.untimed`);
+}
+
+/** The inverse of `untimedKey`. Undefined for any other key. */
+export function parseUntimedKey(key: string): { readonly timeline: Timeline; readonly span: TimeSpan } | undefined {
+  const { timeline, numbers: [fromMs = 0, toMs = 0] = [] } = parseKey(key, UNTIMED_FILE) ?? {};
+  return timeline && { timeline, span: { fromMs, toMs } };
+}
+
+function timeText(timeMs: number): string {
+  return String(timeMs).padStart(13, "0");
+}
+
+function keyIn(timeline: Timeline, file: string): string {
+  return `${archivePrefix(timeline)}${timeline.clusterId}/${file}`;
+}
+
+function parseKey(
+  key: string,
+  pattern: RegExp,
+): { readonly timeline: Timeline; readonly numbers: readonly number[] } | undefined {
   const [root, namespace = "", cluster = "", clusterUid = "", clusterId = "", file = "", ...more] = key.split("/");
-  const [, first, last, timeMs] = FILE.exec(file) ?? [];
-  if (root !== ROOT || more.length > 0 || first === undefined) return undefined;
-  const span = { first: Number(first), last: Number(last), timeMs: Number(timeMs) };
-  return { timeline: { namespace, cluster, clusterUid, clusterId }, span };
+  const match = root === ROOT && more.length === 0 ? pattern.exec(file) : undefined;
+  return match
+    ? { timeline: { namespace, cluster, clusterUid, clusterId }, numbers: match.slice(1).map(Number) }
+    : undefined;
 }

@@ -5,6 +5,7 @@ import type { JobWorld } from "../job-world.ts";
 import { sourceOf, type ObjectStore } from "../object-store.ts";
 import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
+import { readingFile } from "./unreadable-files.ts";
 
 const AGE_OPENING = "age-encryption.org/";
 
@@ -31,19 +32,23 @@ export async function putSegment(
   return stored.length;
 }
 
-/** Fetches a segment and checks it against its name. A damaged one is a JobError with the code Damaged. */
-export async function readSegment(from: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
+/** Fetches a segment and checks it against its name. Throws an UnreadableFilesError if the fault is the segment's. */
+export function readSegment(from: SegmentStore, segment: StoredSegment): Promise<Segment> {
+  return readingFile(segment.key, () => fetchSegment(from, segment));
+}
+
+async function fetchSegment(from: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
   const stored = size === 0 ? new Uint8Array() : await from.store.read(key, 0, size);
   const isEncrypted = new TextDecoder().decode(stored.subarray(0, AGE_OPENING.length)) === AGE_OPENING;
-  const segment = await decodeSegment(isEncrypted ? await decrypt(from, key, stored) : stored);
+  const segment = await decodeSegment(isEncrypted ? await decrypt(from, stored) : stored);
   const { header } = segment;
   if (header.first === first && header.last === last && key.includes(`/${header.clusterID}/`)) return segment;
   throw new JobError("Damaged", "its content does not match its name");
 }
 
-async function decrypt({ keyFile, world }: SegmentStore, key: string, stored: Uint8Array): Promise<Uint8Array> {
+async function decrypt({ keyFile, world }: SegmentStore, stored: Uint8Array): Promise<Uint8Array> {
   const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
-  const missing = new JobError("KeyNotFound", `none of the store's keys can decrypt ${key}: ${advice}`);
+  const missing = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
   if (keyFile === undefined) throw missing;
   const decrypter = new Decrypter();
   for (const identity of (await encryptionKeys(world, keyFile)).identities) decrypter.addIdentity(identity);

@@ -1,12 +1,23 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { StoredObject } from "../object-store.ts";
 import type { ArchiveStore } from "./archive-store.ts";
-import { segmentKey, type SegmentSpan, type StoredSegment, type Timeline } from "./segment-name.ts";
+import {
+  segmentKey,
+  untimedKey,
+  type SegmentSpan,
+  type StoredSegment,
+  type StoredUntimedSpan,
+  type Timeline,
+  type TimeSpan,
+} from "./segment-name.ts";
 import { putSegment } from "./segment-store.ts";
 
 /** How much may wait for the store, before compression. */
 const QUEUE_BYTES_MAX = 64 * 2 ** 20;
 const RETRY_MS = 2000;
+/** The name of an untimed span says everything. The content only states the format. */
+const UNTIMED_CONTENT = new TextEncoder().encode("KVORUM UNTIMED 1\n");
 
 /** A segment on its way to the store. */
 export interface PendingSegment {
@@ -19,12 +30,12 @@ export interface PendingSegment {
 export class Uploader {
   readonly #store: ArchiveStore;
   readonly #timeline: Timeline;
-  readonly #onStored: (segment: StoredSegment) => void;
+  readonly #onStored: (file: StoredSegment | StoredUntimedSpan) => void;
   #queue: Promise<void> = Promise.resolve();
   #segments = 0;
   #bytes = 0;
 
-  constructor(store: ArchiveStore, timeline: Timeline, onStored: (segment: StoredSegment) => void) {
+  constructor(store: ArchiveStore, timeline: Timeline, onStored: (file: StoredSegment | StoredUntimedSpan) => void) {
     this.#store = store;
     this.#timeline = timeline;
     this.#onStored = onStored;
@@ -42,9 +53,18 @@ export class Uploader {
     this.#segments++;
     this.#bytes += rawBytes;
     this.#queue = this.#queue.then(async () => {
-      this.#onStored(await this.#upload(span, await bytes));
+      const stored = await this.#upload((writer) => segmentKey(this.#timeline, span, writer), await bytes);
+      this.#onStored({ ...span, ...stored });
       this.#segments--;
       this.#bytes -= rawBytes;
+    });
+  }
+
+  /** The file is stored before any later segment, so a window never includes the span without showing it. */
+  addUntimed(span: TimeSpan): void {
+    this.#queue = this.#queue.then(async () => {
+      const { key } = await this.#upload((writer) => untimedKey(this.#timeline, span, writer), UNTIMED_CONTENT);
+      this.#onStored({ ...span, key });
     });
   }
 
@@ -54,11 +74,11 @@ export class Uploader {
   }
 
   /** Each attempt has its own name, because an attempt that seemed to fail may have stored its object. */
-  async #upload(span: SegmentSpan, bytes: Uint8Array): Promise<StoredSegment> {
+  async #upload(keyOf: (writer: string) => string, bytes: Uint8Array): Promise<StoredObject> {
     for (;;) {
-      const key = segmentKey(this.#timeline, span, randomBytes(4).toString("hex"));
+      const key = keyOf(randomBytes(4).toString("hex"));
       const size = await this.#store.attempt("upload", (store) => putSegment(store, key, bytes));
-      if (size !== undefined) return { ...span, key, size };
+      if (size !== undefined) return { key, size };
       await sleep(RETRY_MS);
     }
   }

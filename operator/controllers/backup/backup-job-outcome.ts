@@ -2,6 +2,7 @@ import type { jobKind } from "../../kube/kinds.ts";
 import type { JobOutcome, JobTrouble } from "../../plan/backup/job-outcome.ts";
 import { needsPerson } from "../../types/job-error-code.ts";
 import {
+  ARCHIVE_CONTAINER,
   FETCH_CONTAINER,
   type RESTORE_COMPONENT,
   type BackupJobPurpose,
@@ -217,10 +218,12 @@ function troubleOf({ code, message }: { readonly code: string; readonly message:
   return { reason: code, message };
 }
 
-/** Of the container that does the work. In a restore that is first the one that fetches, until it has ended well. */
+/** Of the container that does the work. The operator's init containers come first, each until it has succeeded. */
 function stateOf({ status }: StoredPod): ContainerState | undefined {
-  const fetch = status?.initContainerStatuses?.find(({ name }) => name === FETCH_CONTAINER)?.state;
-  if (fetch && fetch.terminated?.exitCode !== 0) return fetch;
+  const unfinished = [FETCH_CONTAINER, ARCHIVE_CONTAINER]
+    .map((wanted) => status?.initContainerStatuses?.find(({ name }) => name === wanted)?.state)
+    .find((state) => state && state.terminated?.exitCode !== 0);
+  if (unfinished) return unfinished;
   return status?.containerStatuses?.find(({ name }) => Object.hasOwn(WORK_CONTAINERS, name))?.state;
 }
 

@@ -49,7 +49,7 @@ export class EtcdBackupScheduleController {
     const archiver = await reconcileArchiver(this.#world, observed);
     const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
     if (cause !== undefined) await this.#begin(extraBackup(schedule, observed.nowMs, cause));
-    const { report, againMs } = await reconcileRehearsal(this.#world, observed);
+    const { report, againMs } = await reconcileRehearsal(this.#world, observed, archiver);
     // Once more: the backup that has just been made is active.
     const status = scheduleStatus(
       { ...observeSchedule(this.#world, schedule), times: observed.times },
@@ -59,9 +59,10 @@ export class EtcdBackupScheduleController {
     );
     const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
-    const lastGap = status.archive?.lastGap;
+    const { lastGap } = status.archive ?? {};
+    const gapCause = archiver && "state" in archiver ? archiver.state.gapCause : undefined;
     if (lastGap !== undefined && lastGap !== schedule.status?.archive?.lastGap)
-      this.#emit(written, "ArchiveGap", `a compaction overtook the archiver, so the archive lacks ${lastGap}`);
+      this.#emit(written, "ArchiveGap", `the archive lacks ${lastGap}: ${gapCause ?? "see the archiver's log"}`);
     if (report && report.rehearsal.jobUID !== schedule.status?.rehearsal?.jobUID)
       this.#emit(
         written,

@@ -1,7 +1,7 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { claimKind, deploymentKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
-import { archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import { archivedClusterId, archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
 import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import { archiverDeployment, type ArchiveWork } from "../../resources/archiver-deployment.ts";
@@ -44,6 +44,7 @@ export async function reconcileArchiver(
       await removeArchiver(world, schedule);
       return trouble && { trouble };
     }
+    if (work.cluster.status?.clusterID === undefined) return duringRestore(await askArchiver(world, work), work);
     const wanted = archiverDeployment(work, world.platform);
     const live = await findOwn(world, schedule, deploymentKind, wanted.metadata);
     await world.applier.apply(deploymentKind, wanted, live, { remember: () => undefined });
@@ -53,6 +54,15 @@ export async function reconcileArchiver(
     if (!isForeign && !isRefusal(error)) throw error;
     return { trouble: { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: error.message } };
   }
+}
+
+/** The members are stopped on purpose, so the archiver's failure to read them is no news. */
+function duringRestore(archiver: ObservedArchiver, { cluster }: ArchiveWork): ObservedArchiver {
+  const message = `the data of EtcdCluster ${cluster.metadata.name} are being replaced, and a new archive starts afterwards`;
+  const restoring = { reason: "Restoring", message };
+  if ("trouble" in archiver) return { trouble: restoring };
+  const { problem = restoring } = archiver.state;
+  return { state: { ...archiver.state, problem: problem.reason === "ClusterUnreachable" ? restoring : problem } };
 }
 
 async function removeArchiver({ client }: ControllerWorld, schedule: EtcdBackupSchedule): Promise<void> {
@@ -98,7 +108,7 @@ async function askArchiver(
   try {
     const { text } = await askPeer(`${hostUrl(ip, PORTS.metrics)}/state`, { timeoutMs: STATE_TIMEOUT_MS });
     const state = JSON.parse(text) as ArchiverState;
-    return state.archive.clusterID === cluster.status?.clusterID
+    return state.archive.clusterID === archivedClusterId(cluster)
       ? { state }
       : starting(`${deployment} is being updated`);
   } catch (error) {

@@ -1,6 +1,7 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { jobKind } from "../../kube/kinds.ts";
 import { keyText } from "../../kube/object-key.ts";
+import { isWindowImminent, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
 import type { JobTrouble } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import {
@@ -11,9 +12,10 @@ import {
   type RehearsalReport,
 } from "../../plan/backup/rehearsal.ts";
 import { rehearsalJob, type RehearsalWork } from "../../resources/rehearsal-job.ts";
+import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import { ETCD_CLUSTER_SPEC } from "../../types/etcd-cluster-spec.ts";
-import { ANNOTATIONS, LABELS } from "../../types/names.ts";
+import { ANNOTATIONS, ARCHIVE_CONTAINER, LABELS } from "../../types/names.ts";
 import { withDefaults } from "../../types/schema-defaults.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { createJob } from "../create-job.ts";
@@ -36,7 +38,11 @@ export interface RehearsalResult {
 }
 
 /** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
-export async function reconcileRehearsal(world: ControllerWorld, observed: ObservedSchedule): Promise<RehearsalResult> {
+export async function reconcileRehearsal(
+  world: ControllerWorld,
+  observed: ObservedSchedule,
+  archiver: ObservedArchiver | undefined,
+): Promise<RehearsalResult> {
   const { schedule, nowMs } = observed;
   const { metadata, spec, status } = schedule;
   const job = rehearsalJobOf(world, schedule);
@@ -61,6 +67,7 @@ export async function reconcileRehearsal(world: ControllerWorld, observed: Obser
     const running = {
       uid,
       backup,
+      hasArchive: job.spec?.template.spec?.initContainers?.some(({ name }) => name === ARCHIVE_CONTAINER) === true,
       createdMs: Date.parse(creationTimestamp),
       outcome: await observeJob(world, job, pods),
     };
@@ -71,19 +78,24 @@ export async function reconcileRehearsal(world: ControllerWorld, observed: Obser
       report: pendingReport(schedule, nextMs, status?.rehearsal?.jobUID ? undefined : SUSPENDED),
       againMs: Infinity,
     };
-  if (job) return { report: pendingReport(schedule, nextMs), againMs: JOB_POLL_MS };
+  if (job || (archiver && isWindowImminent(observed, archiver)))
+    return { report: pendingReport(schedule, nextMs), againMs: JOB_POLL_MS };
   if (!isRehearsalDue(observed)) {
     const report = pendingReport(schedule, nextMs);
     return { report, againMs: Math.max(JOB_POLL_MS, Date.parse(report.rehearsal.nextTime ?? "") - nowMs) };
   }
-  const trouble = await begin(world, observed);
+  const trouble = await begin(world, observed, archiver && "state" in archiver ? archiver.state.archive : undefined);
   return { report: pendingReport(schedule, nextMs, trouble), againMs: trouble ? OBSTACLE_POLL_MS : JOB_POLL_MS };
 }
 
 const SUSPENDED: JobTrouble = { reason: "Suspended", message: "spec.suspend is true" };
 
 /** Creates the Job, or returns why it cannot. */
-async function begin(world: ControllerWorld, observed: ObservedSchedule): Promise<JobTrouble | undefined> {
+async function begin(
+  world: ControllerWorld,
+  observed: ObservedSchedule,
+  offer: ArchiveStatus | undefined,
+): Promise<JobTrouble | undefined> {
   const { schedule, obstacle } = observed;
   const backup = backupToRehearse(observed);
   const cluster = rehearsedCluster(world, schedule);
@@ -95,7 +107,9 @@ async function begin(world: ControllerWorld, observed: ObservedSchedule): Promis
       reason: "StoreNotFound",
       message: `EtcdBackupStore ${backup.spec.storeRef.name} of ${backup.metadata.name} does not exist`,
     };
-  const wanted = rehearsalJob({ schedule, cluster, store, backup }, world.platform);
+  const { clusterID: clusterId, revision } = (store.metadata.name === schedule.spec.storeRef.name && offer) || {};
+  const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
+  const wanted = rehearsalJob({ schedule, cluster, store, backup, archive }, world.platform);
   try {
     if (await createJob(world, wanted, (job) => ownObject(schedule, job) !== undefined)) return undefined;
     return {

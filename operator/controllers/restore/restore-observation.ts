@@ -7,6 +7,7 @@ import { lifeOf } from "../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
 import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
+import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
@@ -44,6 +45,9 @@ export async function observeRestore(world: ControllerWorld, restore: EtcdRestor
     fetch: cluster
       ? fetchOutcome(await restoreJobOutcome(world, cluster), filledVolume(world, cluster))
       : { kind: "NotBegun" },
+    archives: informers.schedules
+      .byIndex(BY_CLUSTER_REF, at(clusterName))
+      .flatMap(({ status }) => status?.archive ?? []),
   };
 }
 

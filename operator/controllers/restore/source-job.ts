@@ -4,8 +4,9 @@ import { keyText } from "../../kube/object-key.ts";
 import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
 import type { RestoreSnapshot } from "../../plan/restore/restore-source.ts";
 import { sourceJob, type SourceTask } from "../../resources/source-job.ts";
+import { isTrue } from "../../types/condition.ts";
 import type { EtcdRestore } from "../../types/etcd-restore.ts";
-import { sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
+import { claimName, sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
 import type { StoredJob } from "../backup/backup-job-outcome.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { createJob } from "../create-job.ts";
@@ -31,7 +32,18 @@ export async function createCheckJob(
     purpose: "check",
     key,
     ...(sha256 !== undefined && { sha256 }),
+    ...targetClaim(world, restore),
   });
+}
+
+/** A cluster that does not serve has nothing to lose by stopping, and its first claim may be the one that is lost. */
+function targetClaim({ informers }: ControllerWorld, { metadata, spec }: EtcdRestore): { readonly claimName?: string } {
+  const { namespace } = metadata;
+  const name = claimName(spec.clusterName, 0);
+  const cluster = informers.clusters.get(keyText({ namespace, name: spec.clusterName }));
+  const claim = informers.claims.get(keyText({ namespace, name }));
+  const isUsable = claim !== undefined && claim.metadata.deletionTimestamp === undefined;
+  return isUsable && isTrue(cluster?.status?.conditions, "Available") ? { claimName: name } : {};
 }
 
 /** Its name has the restore's UID, so that one is enough. */

@@ -1,17 +1,22 @@
 import type { ArchiverState, ArchiveStatus } from "../../types/archive-schema.ts";
-import { findCondition, isTrue, type ConditionUpdate } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import { findCondition, isTrue, timestamp, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { clipped } from "./status-message.ts";
 import type { JobTrouble } from "./job-outcome.ts";
 
-/** An archiver that is overtaken again and again causes at most one extra backup in this time. */
+/** A cause that keeps returning leads to at most one extra backup in this time. */
 const EXTRA_BACKUP_EVERY_MS = 900_000;
+/** The archiver has seen a backup this long after its completion. */
+const BACKUP_SEEN_MS = 15_000;
+/** A time that is this much later than a backup's completion means at least the backup's revision. */
+const BACKUP_MARKED_MS = 10_000;
 
 /** What the archiver has reported, or why there is no report. */
 export type ObservedArchiver = { readonly state: ArchiverState } | { readonly trouble: JobTrouble };
+
+type Archiving = ConditionUpdate<"Archiving">;
 
 /** Why a schedule with `spec.archive` should have no archiver at the moment. */
 export function archiveObstacle(
@@ -23,58 +28,115 @@ export function archiveObstacle(
   const { metadata, status } = cluster;
   if (isTrue(status?.conditions, "Hibernated"))
     return { reason: "Hibernated", message: `EtcdCluster ${metadata.name} is hibernated` };
-  if (status?.clusterID !== undefined) return undefined;
+  if (archivedClusterId(cluster) !== undefined) return undefined;
   return { reason: "NotFounded", message: `EtcdCluster ${metadata.name} is not bootstrapped yet` };
+}
+
+/** The archiver stays with the previous data during an in-place restore, because their members still acknowledge writes at first. */
+export function archivedClusterId({ status }: EtcdCluster): string | undefined {
+  return status?.clusterID ?? status?.restoring?.formerClusterID;
 }
 
 /** `status.archive` and the condition Archiving. Without a report, the last known window stays, and the lag grows. */
 export function archiveStatus(
-  { status }: EtcdBackupSchedule,
-  observed: ObservedArchiver,
-  nowMs: number,
-): { readonly archive: ArchiveStatus; readonly condition: ConditionUpdate<"Archiving"> } {
-  const type = "Archiving";
-  const { lagSeconds: _lag, ...before } = status?.archive ?? {};
-  if ("trouble" in observed) {
-    const { reason, message } = observed.trouble;
-    const earlier = findCondition(status?.conditions, type);
+  observed: ObservedSchedule,
+  archiver: ObservedArchiver,
+): { readonly archive: ArchiveStatus; readonly condition: Archiving } {
+  const { nowMs, schedule } = observed;
+  const { lagSeconds: _lag, ...before } = schedule.status?.archive ?? {};
+  if ("trouble" in archiver) {
+    const earlier = findCondition(schedule.status?.conditions, "Archiving");
     const sinceMs = earlier?.status === "False" ? Date.parse(earlier.lastTransitionTime) : nowMs;
-    const isExpected = ["Suspended", "Hibernated", "ClusterNotFound"].includes(reason);
-    const archive = { ...before, ...(!isExpected && { lagSeconds: coarse((nowMs - sinceMs) / 1000) }) };
-    return { archive, condition: { type, status: "False", reason, message: clipped(message) } };
+    const isExpected = ["Suspended", "Hibernated", "ClusterNotFound"].includes(archiver.trouble.reason);
+    const archive = isExpected
+      ? afterRetention(before, observed)
+      : { ...before, lagSeconds: coarse((nowMs - sinceMs) / 1000) };
+    return { archive, condition: notArchiving(archiver.trouble) };
   }
-  const { problem, backupCause } = observed.state;
-  const lastGap = observed.state.archive.lastGap ?? before.lastGap;
-  const lagSeconds = coarse(observed.state.archive.lagSeconds ?? 0);
-  const archive = { ...observed.state.archive, lagSeconds, ...(lastGap !== undefined && { lastGap }) };
-  if (problem)
-    return { archive, condition: { type, status: "False", reason: problem.reason, message: clipped(problem.message) } };
-  if (archive.recoverableFrom === undefined) {
-    const message = backupCause ?? "the archiver is storing its first segments";
-    return {
-      archive,
-      condition: { type, status: "False", reason: backupCause ? "WaitingForBackup" : "Starting", message },
-    };
-  }
-  const message = `the archive can restore any moment from ${archive.recoverableFrom}`;
-  return { archive, condition: { type, status: "True", reason: "Archiving", message } };
+  const reported = archiver.state.archive;
+  const archive = { ...carriedOver(before, reported), ...reported, lagSeconds: coarse(reported.lagSeconds ?? 0) };
+  return { archive, condition: conditionOf(observed, archiver.state) };
 }
 
 /** Why the schedule takes a backup out of turn now. Undefined if it takes none. */
-export function extraBackupCause(
-  { nowMs, active, backups }: ObservedSchedule,
-  observed: ObservedArchiver,
-): string | undefined {
-  if (!("state" in observed) || active.length > 0) return undefined;
-  const { backupCause, archive, problem } = observed.state;
-  const isTooSoon = backups.some(({ metadata, status }) => {
-    if ((status?.clusterID ?? archive.clusterID) !== archive.clusterID) return false;
-    const isExtra = metadata.annotations?.[ANNOTATIONS.takenFor] !== undefined;
-    // The archiver may not have seen a backup that has just completed.
-    const isUnseen = nowMs - Date.parse(status?.verifiedAt ?? "") < 15_000;
-    return isUnseen || (isExtra && nowMs - Date.parse(metadata.creationTimestamp ?? "") < EXTRA_BACKUP_EVERY_MS);
-  });
-  return isTooSoon || problem ? undefined : backupCause;
+export function extraBackupCause(observed: ObservedSchedule, archiver: ObservedArchiver): string | undefined {
+  if (!("state" in archiver) || observed.active.length > 0 || archiver.state.problem) return undefined;
+  return extraBackupDueMs(observed, archiver.state) <= observed.nowMs ? archiver.state.backupCause : undefined;
+}
+
+/** Whether the archive has no window only because the archiver has not seen a new backup yet. */
+export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver: ObservedArchiver): boolean {
+  const isNew = backups.some(({ status }) => nowMs - Date.parse(status?.verifiedAt ?? "") < BACKUP_SEEN_MS);
+  return isNew && "state" in archiver && archiver.state.archive.revision === undefined;
+}
+
+function extraBackupDueMs({ backups }: ObservedSchedule, { backupCause, archive }: ArchiverState): number {
+  const times = backups
+    .filter(({ status }) => (status?.clusterID ?? archive.clusterID) === archive.clusterID)
+    .flatMap(({ metadata: { annotations, creationTimestamp = "" }, status }) => [
+      Date.parse(status?.verifiedAt ?? "") + BACKUP_SEEN_MS,
+      annotations?.[ANNOTATIONS.takenFor] === backupCause ? Date.parse(creationTimestamp) + EXTRA_BACKUP_EVERY_MS : 0,
+    ]);
+  return Math.max(0, ...times.filter((ms) => !Number.isNaN(ms)));
+}
+
+/** The retention goes on without an archiver, so the last known window starts at the oldest backup that is left in it. */
+function afterRetention(archive: ArchiveStatus, { backups }: ObservedSchedule): ArchiveStatus {
+  const { recoverableFrom = "", time = "", revision = 0, untimed: _untimed, ...rest } = archive;
+  const completedMs = backups
+    .filter(
+      ({ metadata, status }) => metadata.deletionTimestamp === undefined && status?.clusterID === archive.clusterID,
+    )
+    .filter(({ status }) => (status?.revision ?? Infinity) <= revision)
+    .map(({ status }) => Date.parse(status?.completedAt ?? ""));
+  if (completedMs.length === 0) return rest;
+  const oldestMs = Math.min(...completedMs);
+  if (oldestMs <= Date.parse(recoverableFrom)) return archive;
+  const fromMs = oldestMs + BACKUP_MARKED_MS;
+  return fromMs <= Date.parse(time) ? { ...archive, recoverableFrom: timestamp(fromMs) } : { ...rest, revision };
+}
+
+/** What the archiver does not know: a gap that has expired, and the end of the previous cluster's archive. */
+function carriedOver(
+  { clusterID, revision, lastGap, previous }: ArchiveStatus,
+  reported: ArchiveStatus,
+): ArchiveStatus {
+  if (clusterID !== undefined && clusterID !== reported.clusterID)
+    return { previous: { clusterID, ...(revision !== undefined && { revision }) } };
+  return { ...(lastGap !== undefined && { lastGap }), ...(previous && { previous }) };
+}
+
+function conditionOf(observed: ObservedSchedule, state: ArchiverState): Archiving {
+  const { archive, problem, backupCause, isInterrupted = false } = state;
+  const { recoverableFrom, revision, untimed = [], skippedBackups } = archive;
+  if (problem) return notArchiving(problem);
+  const need = backupCause === undefined ? undefined : `${backupCause}: ${backupText(observed, state)}`;
+  if (need !== undefined && (isInterrupted || revision === undefined)) {
+    const end = revision === undefined ? "" : `nothing after revision ${String(revision)} can be restored; `;
+    return notArchiving({ reason: "WaitingForBackup", message: `${end}${need}` });
+  }
+  if (isInterrupted || recoverableFrom === undefined)
+    return notArchiving({ reason: "Starting", message: "the archiver is storing the first segments after a backup" });
+  const exception = untimed.length === 0 ? "" : ", except the times in status.archive.untimed";
+  const parts = [
+    `the archive can restore any moment from ${recoverableFrom}${exception}`,
+    ...(need === undefined ? [] : [need]),
+    ...(skippedBackups === undefined ? [] : ["some backups cannot be read, and the archiver's log names them"]),
+  ];
+  return { type: "Archiving", status: "True", reason: "Archiving", message: parts.join("; ") };
+}
+
+/** What the wait for a backup depends on. */
+function backupText(observed: ObservedSchedule, state: ArchiverState): string {
+  const { active, backups, nowMs } = observed;
+  const running = backups.find(({ metadata }) => metadata.name === active[0]);
+  if (running) return `waiting for EtcdBackup ${running.metadata.name} (${running.status?.message ?? "it is new"})`;
+  const dueMs = extraBackupDueMs(observed, state);
+  return `the schedule takes one ${dueMs > nowMs ? `at ${timestamp(dueMs)}` : "now"}`;
+}
+
+function notArchiving({ reason, message }: JobTrouble): Archiving {
+  return { type: "Archiving", status: "False", reason, message: clipped(message) };
 }
 
 /** Each write of the status causes another reconcile, so the lag changes only every ten seconds. */

@@ -2,6 +2,7 @@ import type { JobResult } from "../../types/job-result.ts";
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { BackupConditionType, EtcdBackup, EtcdBackupStatus } from "../../types/etcd-backup.ts";
 import { ordinalOfPeerUrl, podName } from "../../types/names.ts";
+import { START_DELAYS } from "./job-outcome.ts";
 import { clipped, waitingSince } from "./status-message.ts";
 
 type Update = ConditionUpdate<BackupConditionType>;
@@ -46,7 +47,10 @@ export function runningStatus(
 ): EtcdBackupStatus {
   const startedAt = backup.status?.startedAt ?? timestamp(nowMs);
   const works = `the Job ${job} has been running since ${startedAt}`;
-  const message = clipped(trouble ? `${works}; retrying after a failed attempt: ${trouble.message}` : works);
+  const state = START_DELAYS.has(trouble?.reason ?? "")
+    ? `the Job ${job} is waiting for a pod`
+    : `${works}; retrying after a failed attempt`;
+  const message = clipped(trouble ? `${state}: ${trouble.message}` : works);
   const updates = unfinished(backup, "Running", message).map((update) =>
     update.type === "Failed" && trouble && update.reason !== JOB_LOST
       ? { ...update, reason: trouble.reason, message: clipped(trouble.message) }

@@ -23,3 +23,11 @@ export type JobOutcome =
       readonly isOver: boolean;
       readonly isHeldBySidecar?: true;
     } & JobTrouble);
+
+/** The reasons of trouble that only delays a pod's start. */
+export const START_DELAYS: ReadonlySet<string> = new Set([
+  "Unschedulable",
+  "FailedCreate",
+  "ErrImagePull",
+  "ImagePullBackOff",
+]);

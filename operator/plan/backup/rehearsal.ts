@@ -14,6 +14,8 @@ const RETRY_MS = 3_600_000;
 const NOT_RESTORABLE: ReadonlySet<string> = new Set([
   "KeyNotFound",
   "Damaged",
+  "ObjectArchived",
+  "ArchiveBroken",
   "Foreign",
   "BackupNotFound",
   "ReferenceNotFound",
@@ -29,12 +31,15 @@ const NOT_RESTORABLE: ReadonlySet<string> = new Set([
 const REMEDIES: Readonly<Record<string, string>> = {
   OOMKilled: "Raise the memory limit in the cluster's spec.resources, or in the store's spec.jobs.resources",
   Damaged: "Delete that EtcdBackup, and check the store",
+  ArchiveBroken: "Find out what changed the store. The next backup starts a new window",
 };
 
 /** The Job of a rehearsal. */
 export interface ObservedRehearsal {
   readonly uid: string;
   readonly backup: string;
+  /** Whether the Job also rebuilds a revision from the archive. */
+  readonly hasArchive: boolean;
   readonly createdMs: number;
   readonly outcome: JobOutcome;
 }
@@ -110,7 +115,12 @@ export function jobReport(
   if (result?.command === "rehearse") {
     const { revision, readyAt, warning } = result;
     const seconds = Math.max(0, Math.round((Date.parse(readyAt) - job.createdMs) / 1000));
-    const message = `${backup} was restored in ${String(seconds)} s, and its hash matches${warning === undefined ? "" : `. ${warning}`}`;
+    const message = [
+      `${backup} was restored in ${String(seconds)} s, and its hash matches`,
+      ...(job.hasArchive ? ["That includes a rebuild of the revision in status.archive"] : []),
+      ...(!job.hasArchive && schedule.spec.archive ? ["The archive was not checked"] : []),
+      ...(warning === undefined ? [] : [warning]),
+    ].join(". ");
     return {
       rehearsal: { nextTime: timestamp(nextMs), backup, jobUID },
       lastRehearsal: { backup, revision, time: timestamp(Date.parse(readyAt)), seconds },
@@ -138,6 +148,7 @@ function failureReport(
     return pendingReport(schedule, nextMs, { reason, message: `the rehearsal of ${backup} did not finish: ${cause}` });
   }
   const remedy = REMEDIES[reason];
-  const text = `${clipped(`${backup} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
+  const subject = reason === "ArchiveBroken" ? "the revision in status.archive" : backup;
+  const text = `${clipped(`${subject} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;
   return { ...pendingReport(schedule, nextMs), condition: { type: TYPE, status: "False", reason, message: text } };
 }

@@ -36,7 +36,7 @@ export function scheduleStatus(
   const skipped = (status?.skippedRuns ?? 0) + decision.skips.reduce((sum, { count }) => sum + count, 0);
   const ready = { type: "Ready" as const, ...readiness(observed, ended) };
   const retained = retainedOf(observed);
-  const archiving = archiver && archiveStatus(schedule, archiver, nowMs);
+  const archiving = archiver && archiveStatus(observed, archiver);
   const updates = [ready, archiving?.condition, rehearsals?.condition].filter((update) => update !== undefined);
   const kept = (status?.conditions ?? []).filter(({ type }) => updates.some((update) => update.type === type));
   return {

@@ -1,7 +1,11 @@
 import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
+import { claimName, podName } from "../../types/names.ts";
+import { restoreSpaceBytes } from "../../types/restore-space.ts";
+import { sizeText } from "../cluster/space/member-space.ts";
 import { followRestore } from "./follow-restore.ts";
+import { previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 
@@ -43,13 +47,20 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
 }
 
 /** A restore that completed without its record would run again if it were created anew. */
-function onceRecorded({ restore, recorded }: RestoreObservation, step: RestoreStep): RestoreStep {
-  if (step.kind !== "Complete" || recorded.includes(restore.metadata.name)) return step;
+function onceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
+  if (step.kind !== "Complete") return step;
+  if (observation.recorded.includes(observation.restore.metadata.name)) {
+    const note = previousDataText(observation, step.restoredRevision);
+    return { ...step, ...(note !== undefined && { note }) };
+  }
   const message = "waiting until the cluster has recorded this restore on its PVCs";
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }
 
-function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {
+function checkFirst(
+  { check, restore, cluster }: RestoreObservation,
+  snapshot: RestoreSnapshot,
+): RestoreStep | undefined {
   const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
   switch (check.kind) {
     case "Missing":
@@ -58,14 +69,35 @@ function checkFirst({ check }: RestoreObservation, snapshot: RestoreSnapshot): R
       return { kind: "Wait", phase: "Validating", reason: "CheckingBackup", message: checking };
     case "Running": {
       const { reason = "CheckingBackup", message = "" } = check.trouble ?? {};
-      const words = check.trouble ? `${checking}, and is retrying: ${message}` : checking;
+      const trouble =
+        reason === "Unschedulable" ? `but ${message}. ${placement(restore)}` : `and is retrying: ${message}`;
+      const words = check.trouble ? `${checking}, ${trouble}` : checking;
       return { kind: "Wait", phase: "Validating", reason, message: words };
     }
     case "Succeeded":
-      return undefined;
+      return check.result?.ok && check.result.command === "backup-verify"
+        ? lackOfSpace(cluster, check.result.sizeBytes)
+        : undefined;
     case "Failed":
       return { kind: "Fail", reason: check.reason, message: `${check.message}. Nothing was changed` };
   }
+}
+
+/** The restore Job would find this out too, but only after every member has stopped. */
+function lackOfSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): RestoreStep | undefined {
+  const name = cluster?.metadata.name ?? "";
+  const { volumeFreeBytes = Infinity } = cluster?.status?.members?.find((each) => each.name === podName(name, 0)) ?? {};
+  const needed = restoreSpaceBytes(snapshotBytes);
+  if (!(needed > volumeFreeBytes)) return undefined;
+  const sizes = `the restore needs ${sizeText(needed)} next to the current data, and ${claimName(name, 0)} has ${sizeText(volumeFreeBytes)} free`;
+  const advice =
+    "increase spec.storage.size, wait until status.members shows the new volumeFreeBytes, and create another EtcdRestore";
+  return { kind: "Fail", reason: "NoSpace", message: `${sizes}: ${advice}. Nothing was changed` };
+}
+
+function placement({ spec }: RestoreObservation["restore"]): string {
+  const volumes = `the PVC ${claimName(spec.clusterName, 0)} and the store`;
+  return `The restore needs a node with free resources that can use both ${volumes}: make one available, or use another store`;
 }
 
 function gone(name: string, clusterUid: string | undefined): RestoreStep {

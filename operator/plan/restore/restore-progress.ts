@@ -1,3 +1,4 @@
+import type { ArchiveStatus } from "../../types/archive-schema.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/etcd-restore.ts";
 import type { FetchOutcome } from "./fetch-outcome.ts";
@@ -18,6 +19,8 @@ export interface RestoreObservation {
   /** The Job that reads the snapshot before a cluster is stopped for it. */
   readonly check: JobOutcome;
   readonly fetch: FetchOutcome;
+  /** What the cluster's schedules report of their archives. */
+  readonly archives: readonly ArchiveStatus[];
 }
 
 type Phase = NonNullable<EtcdRestoreStatus["phase"]>;
@@ -42,7 +45,12 @@ export type RestoreStep =
   /** Make the Job that reads the snapshot to its end. */
   | { readonly kind: "Check"; readonly snapshot: RestoreSnapshot }
   | { readonly kind: "CreateCluster"; readonly snapshot: RestoreSnapshot }
-  | { readonly kind: "Complete"; readonly clusterUid: string; readonly restoredRevision?: number }
+  | {
+      readonly kind: "Complete";
+      readonly clusterUid: string;
+      readonly restoredRevision?: number;
+      readonly note?: string;
+    }
   /** A restore of this name has completed on the data before. */
   | { readonly kind: "Skip" }
   | ({ readonly kind: "Fail" } & JobTrouble);

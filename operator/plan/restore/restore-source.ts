@@ -75,12 +75,13 @@ function ofSearch(
   }
 }
 
-function wordsOf({ key, revision, completedAt, others, archivedRevision }: FoundBackup): string {
+function wordsOf({ key, revision, completedAt, others, archivedRevision, skipped }: FoundBackup): string {
   const further =
     archivedRevision === undefined
       ? ""
       : `; the archive continues to revision ${String(archivedRevision)}, which an EtcdBackup with spec.fromArchive would restore`;
-  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${further}`;
+  const unread = skipped ? `; skipped backups: ${String(skipped.count)} (the newest because ${skipped.cause})` : "";
+  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${further}${unread}`;
   if (others.length === 0) return newest;
   return `${newest}; other clusters with the same name also have backups: to restore one of them, set source.latest.clusterUID to ${others.join(" or ")}`;
 }

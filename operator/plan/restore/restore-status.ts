@@ -1,17 +1,9 @@
 import { findCondition, setCondition, timestamp, type Condition, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus, RestoreConditionType } from "../../types/etcd-restore.ts";
-import type { JobTrouble } from "../backup/job-outcome.ts";
+import { START_DELAYS, type JobTrouble } from "../backup/job-outcome.ts";
 import { clipped, waitingSince } from "../backup/status-message.ts";
-import type { RestoreProgress } from "./restore-progress.ts";
+import type { RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
-
-/** Trouble that only delays a pod's start. It is forgotten once it is over. */
-const START_DELAYS: ReadonlySet<string> = new Set([
-  "Unschedulable",
-  "FailedCreate",
-  "ErrImagePull",
-  "ImagePullBackOff",
-]);
 
 /** The first status of a new EtcdRestore. Each function below builds the status of one later stage. */
 export function startedStatus(restore: EtcdRestore, nowMs: number): EtcdRestoreStatus {
@@ -50,7 +42,7 @@ export function progressStatus(
   );
 }
 
-/** The condition that records when the trouble began. It outlasts the Job, which is replaced after it has failed. */
+/** The condition that records when the trouble began. It outlasts the Job, which is replaced after it has failed. A delayed start is forgotten once it is over. */
 function retrying({ status }: EtcdRestore, now: JobTrouble): readonly ConditionUpdate<"Retrying">[] {
   const earlier = findCondition(status?.conditions, "Retrying");
   const { reason, message } = earlier && !START_DELAYS.has(earlier.reason) ? earlier : now;
@@ -60,11 +52,11 @@ function retrying({ status }: EtcdRestore, now: JobTrouble): readonly ConditionU
 /** A restore whose cluster is complete. */
 export function completedStatus(
   restore: EtcdRestore,
-  { clusterUid, restoredRevision }: { readonly clusterUid: string; readonly restoredRevision?: number },
+  { clusterUid, restoredRevision, note }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
   nowMs: number,
 ): EtcdRestoreStatus {
   const revision = restoredRevision === undefined ? "" : ` with revision ${String(restoredRevision)}`;
-  const message = `EtcdCluster ${restore.spec.clusterName} is available${revision}`;
+  const message = `EtcdCluster ${restore.spec.clusterName} is available${revision}${note === undefined ? "" : `. ${note}`}`;
   return withConditions(
     restore,
     {

@@ -169,5 +169,10 @@ export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   if (phase === undefined) return { state: "Running", message: NOT_SEEN };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  return { state: "Done", message: `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on` };
+  // The status may have further sentences, about the data that an in-place restore has replaced.
+  const sentences = [
+    `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on`,
+    ...message.split(". ").slice(1),
+  ];
+  return { state: "Done", message: sentences.join(". ") };
 }

@@ -70,9 +70,11 @@ function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number)
   return nextBackupAt === undefined ? last : `${last}; next ${relativeTime(nextBackupAt, nowMs)}`;
 }
 
-function archiveText({ recoverableFrom, time = "", revision = 0 }: ArchiveStatus): string {
-  if (recoverableFrom === undefined) return "nothing can be restored yet";
-  return `any moment from ${recoverableFrom} to ${time} (revision ${String(revision)})`;
+function archiveText({ recoverableFrom, time = "", revision, untimed }: ArchiveStatus): string {
+  if (revision === undefined) return "nothing can be restored yet";
+  if (recoverableFrom === undefined) return `revision ${String(revision)}, but no time yet`;
+  const exception = untimed ? ", except the times in the schedule's status.archive.untimed" : "";
+  return `any moment from ${recoverableFrom} to ${time} (revision ${String(revision)})${exception}`;
 }
 
 function memberRow(member: MemberSummary, paint: Paint): readonly string[] {

@@ -1,3 +1,4 @@
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -9,18 +10,27 @@ import { etcdBinaries } from "../../../tools/etcd-binaries.ts";
 
 const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, at) => at + 1);
 const STEPS = SEEDS.length > 1 ? 200 : 100;
+const FAULTS = SEEDS.length > 1 ? 16 : 6;
 const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const name = fc.integer({ min: 10, max: 49 });
 const put = fc.record({ name, value: fc.string({ maxLength: 20 }), lease: fc.option(fc.nat(3), { freq: 2 }) });
 const puts = fc.uniqueArray(put, { selector: (each) => each.name, minLength: 1, maxLength: 6 });
+const period = fc.constantFrom(20, 50, 200);
 const step = fc.oneof(
   { weight: 20, arbitrary: fc.record({ kind: fc.constant("Txn"), puts, deleted: fc.option(name) }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("DeleteRange"), name, count: fc.nat(12) }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("Revoke"), lease: fc.nat(3) }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("Compact"), share: fc.nat(100) }) },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("BackUp", "RestartArchiver") }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("BackUp", "RestartArchiver"), periodMs: period }) },
 );
+
+const fault = fc.record({
+  kind: fc.constantFrom("Lose", "Flip", "Truncate", "Archive"),
+  file: fc.constantFrom(".seg", ".seg", ".seg", "manifest.json", "snapshot.db"),
+  at: fc.nat(1000),
+  restart: fc.option(period),
+});
 
 const keyOf = (number) => Buffer.from(`k${number}`);
 
@@ -78,9 +88,9 @@ class History {
   }
 
   /** The two overlap, as in a rolling update. */
-  async RestartArchiver() {
+  async RestartArchiver({ periodMs }) {
     const former = this.archiver;
-    this.archiver = await this.own.startArchiver();
+    this.archiver = await this.own.startArchiver({ periodMs });
     await this.Txn({ puts: [{ name: 10, value: "overlap", lease: null }], deleted: null });
     await this.own.archived();
     await former.stop();
@@ -122,4 +132,75 @@ describe.each(["source", "etcd"])("an archive of %s", (server) => {
     const [{ HashKV }] = JSON.parse(restored.etcdctl("endpoint", "hashkv", "-w", "json"));
     expect([HashKV.hash, HashKV.header.revision]).toEqual([hashKV, revision]);
   });
+});
+
+/** Applies a fault to one file of the archive or of a backup. Only a rebuild notices a changed byte in a snapshot. */
+async function spoil({ store, root }, { kind, file, at }) {
+  const listed = [
+    ...(await Array.fromAsync(store.list("_archive"))),
+    ...(await Array.fromAsync(store.list("ns/x/uid/"))),
+  ];
+  const keys = listed.map(({ key }) => key).filter((key) => key.endsWith(file));
+  const key = keys[at % keys.length];
+  const [path, bytes] = [join(root, key), readFileSync(join(root, key))];
+  const position = file === ".seg" ? at % bytes.length : 0;
+  if (kind === "Lose") rmSync(path);
+  else if (kind === "Archive") store.archived.add(key);
+  else if (kind === "Flip" && file !== "snapshot.db") writeFileSync(path, bytes.with(position, bytes[position] ^ 1));
+  else writeFileSync(path, bytes.subarray(0, bytes.length >> 1));
+}
+
+/** Waits until the archiver has listed and read every segment after a fault, and offers the newest revision or needs a backup. */
+async function settled(own, archiver) {
+  const listings = own.store.listings + 4 + 2 * Math.ceil((await own.segments()).length / 60);
+  await expect.poll(() => own.store.listings, { timeout: 30_000 }).toBeGreaterThan(listings);
+  return archiver.state();
+}
+
+const refusal = (error) => {
+  if (!["TargetNotCovered", "Damaged", "ObjectArchived"].includes(error.code)) throw error;
+  return "Refused";
+};
+
+test.each(SEEDS)("with lost, damaged and archived files, a rebuild is exact or refused (seed %i)", async (seed) => {
+  const own = await ArchivedCluster.start(serverBinary("source"));
+  const history = new History(own, await own.startArchiver({ surveyMs: 50 }), 1);
+  const writes = fc.sample(step, { seed, numRuns: 200 }).filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
+  const writtenMs = new Map([[1, 0]]);
+  const outcomes = new Set();
+  const rebuilt = async (target) => {
+    const manifest = await own.backUp(target);
+    const { kvs } = await own.client.kv.range({ ...ALL, revision: BigInt(manifest.revision) });
+    expect((await own.contentOf(manifest)).keys).toEqual(keyLines(kvs));
+    expect(manifest.revision).toBe(target.revision ?? manifest.revision);
+    if (target.time) expect(writtenMs.get(manifest.revision)).toBeLessThanOrEqual(Date.parse(target.time));
+    return "Exact";
+  };
+  await own.backUp();
+  for (const each of fc.sample(fault, { seed, numRuns: FAULTS })) {
+    for (const write of writes.splice(0, 4)) {
+      const sentMs = Date.now();
+      await history[write.kind](write);
+      const revision = await own.archived();
+      writtenMs.set(revision, writtenMs.get(revision) ?? sentMs);
+    }
+    await spoil(own, each);
+    if (each.restart !== null) {
+      await history.archiver.stop();
+      history.archiver = await own.startArchiver({ periodMs: each.restart, surveyMs: 50 });
+    }
+    const { archive, backupCause } = await settled(own, history.archiver.archiver);
+    const offered = [{ revision: archive.revision }, { time: archive.recoverableFrom }, { time: archive.time }];
+    for (const target of offered) if (Object.values(target)[0] !== undefined) await rebuilt(target);
+    const newest = await own.revision();
+    for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
+      seed: each.at,
+      numRuns: 3,
+      unbiased: true,
+    }))
+      outcomes.add(await rebuilt({ revision }).catch(refusal));
+    if (backupCause !== undefined) await own.backUp();
+    await expect.poll(() => history.archiver.archiver.state().archive.revision, { timeout: 30_000 }).toBe(newest);
+  }
+  expect(outcomes).toEqual(new Set(["Exact", "Refused"]));
 });

@@ -1,8 +1,9 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findLatest } from "../../../operator/backup/find-latest.ts";
 import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
+import { manifestKey } from "../../../operator/types/backup-layout.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
 import { serverBinary } from "../../support/server-binary.ts";
 
@@ -32,9 +33,9 @@ test("a store outage loses nothing, and a compaction during a pause makes a gap 
 
   await expect(own.backUp({ revision: lost })).rejects.toMatchObject({
     code: "TargetNotCovered",
-    message: expect.stringMatching(`are revision ${duringOutage} at \\S+ and revision ${resumed} at`),
+    message: expect.stringMatching(`are revision ${duringOutage} and revision ${resumed}$`),
   });
-  await expect(own.backUp({ revision: newest + 1 })).rejects.toThrow(`is revision ${newest} at`);
+  await expect(own.backUp({ revision: newest + 1 })).rejects.toThrow(`is revision ${newest}`);
   expect((await own.backUp({ revision: duringOutage })).revision).toBe(duringOutage);
   expect((await own.backUp({})).revision).toBe(newest);
   expect((await findLatest(own.store, { namespace: "ns", cluster: "x" }, () => {})).manifest.revision).toBe(resumed);
@@ -58,7 +59,7 @@ test("a time includes no later write, and a damaged segment or a lost key is nam
     before,
   ]);
   await expect(own.backUp({ time: "2999-01-01T00:00:00Z" })).rejects.toThrow("after the end of the archive");
-  await expect(own.backUp({ time: "2001-01-01T00:00:00Z" })).rejects.toThrow("the archiver was not running");
+  await expect(own.backUp({ time: "2001-01-01T00:00:00Z" })).rejects.toThrow("the archive has no record");
 
   const path = join(own.root, (await own.segments()).find(({ first, last }) => first === after && last === after).key);
   const bytes = readFileSync(path);
@@ -66,10 +67,124 @@ test("a time includes no later write, and a damaged segment or a lost key is nam
   writeFileSync(path, bytes.subarray(0, -1));
   await expect(own.backUp({ revision: after })).rejects.toMatchObject({
     code: "Damaged",
-    message: expect.stringContaining(`is revision ${before} at`),
+    message: expect.stringContaining(`is revision ${before}. One file cannot be read: _archive/`),
   });
   own.keyFile = undefined;
   await expect(own.backUp({ revision: before })).rejects.toMatchObject({ code: "KeyNotFound" });
+});
+
+const offered = (archiver) =>
+  expect.poll(() => archiver.state().archive.recoverableFrom, { timeout: 20_000 }).toBeDefined();
+
+test("a lost segment shrinks the window of a running archiver, refuses its times, and ends with the next backup", async () => {
+  const own = await start();
+  const { archiver } = await own.startArchiver();
+  await own.backUp();
+  await offered(archiver);
+  const revisions = [];
+  for (const key of ["a", "b", "c", "d"]) {
+    revisions.push(await put(own, key));
+    const writtenMs = Date.now();
+    await expect.poll(() => Date.parse(archiver.state().archive.time), { timeout: 20_000 }).toBeGreaterThan(writtenMs);
+  }
+  const lost = (await own.segments()).filter(({ last }) => last === revisions[1] || last === revisions[2]);
+  for (const { key } of lost) rmSync(join(own.root, key));
+  await expect
+    .poll(() => archiver.state())
+    .toMatchObject({
+      archive: { revision: revisions[0], lastGap: `revisions ${revisions[1]} to ${revisions[2]}` },
+      isInterrupted: true,
+      gapCause: expect.stringContaining("it was deleted from the store"),
+      backupCause: expect.stringContaining("has a gap"),
+    });
+  const { time } = archiver.state().archive;
+  const inside = new Date(lost.at(-1).timeMs - 100).toISOString();
+  await expect(own.backUp({ time: inside })).rejects.toThrow(
+    `the archive lacks the writes around ${inside}; the nearest that can be restored are ${time} and`,
+  );
+  expect((await own.backUp({ time })).revision).toBe(revisions[0]);
+
+  await own.backUp();
+  await expect.poll(() => archiver.state().archive.revision).toBe(revisions[3]);
+  await offered(archiver);
+  const { archive, backupCause } = archiver.state();
+  expect([archive.recoverableFrom <= archive.time, backupCause]).toEqual([true, undefined]);
+  for (const each of [archive.recoverableFrom, archive.time])
+    expect((await own.backUp({ time: each })).revision).toBe(revisions[3]);
+});
+
+test("a restarted archiver knows that users need a backup, and lists the time that it missed", async () => {
+  const own = await start();
+  const first = await own.startArchiver();
+  await own.backUp();
+  await offered(first.archiver);
+  await own.client.auth.userAdd({ name: "new", options: { noPassword: true } });
+  await first.stop();
+  const missed = await put(own, "a");
+  const missedMs = Date.now();
+  await expect.poll(() => Date.now() - missedMs, { timeout: 20_000 }).toBeGreaterThan(3000);
+  const second = await own.startArchiver();
+  await expect.poll(() => second.archiver.state().backupCause).toContain("users or roles have changed");
+  await expect.poll(() => second.archiver.state().archive.untimed, { timeout: 20_000 }).toHaveLength(1);
+  await second.stop();
+
+  const { archiver } = await own.startArchiver();
+  await expect.poll(() => archiver.state().archive.untimed).toHaveLength(1);
+  const [{ from, to }] = archiver.state().archive.untimed;
+  await expect(own.backUp({ time: new Date(missedMs + 1000).toISOString() })).rejects.toThrow(`are ${from} and ${to}`);
+  expect([(await own.backUp({ time: from })).revision, (await own.backUp({ time: to })).revision]).toEqual([
+    missed - 1,
+    missed,
+  ]);
+  await own.backUp();
+  await expect.poll(() => archiver.state().backupCause).toBeUndefined();
+});
+
+test("backups in an archive tier or with a wrong manifest stop neither the archiver nor a rebuild", async () => {
+  const own = await start();
+  const first = await own.startArchiver();
+  const backups = [];
+  for (const key of ["a", "b", "c"]) {
+    await put(own, key);
+    backups.push(await own.backUp());
+  }
+  const revision = await put(own, "d");
+  await own.archived();
+  await first.stop();
+  own.store.archived.add(manifestKey(backups[0].key));
+  const { archiver } = await own.startArchiver();
+  await expect.poll(() => archiver.state().archive).toMatchObject({ revision, skippedBackups: 1 });
+  expect(await findLatest(own.store, own.timeline, () => {})).toMatchObject({
+    manifest: { key: backups[2].key },
+    skipped: [expect.stringContaining("is archived")],
+  });
+
+  writeFileSync(join(own.root, manifestKey(backups[2].key)), JSON.stringify({ ...backups[2], revision }));
+  const rebuilt = await own.backUp({ revision });
+  expect(rebuilt.note).toMatch(/from the backup b2 .* its manifest says/);
+  expect((await own.contentOf(rebuilt)).keys).toHaveLength(4);
+
+  const { key } = (await own.segments()).find(({ first: from, last }) => from <= revision && last === revision);
+  own.store.archived.add(key);
+  await expect(own.backUp({ revision })).rejects.toThrow(`can be restored is revision ${revision - 1}. 3 files`);
+  own.store.thawed.add(key);
+  expect((await own.backUp({ revision })).revision).toBe(revision);
+});
+
+test("the time of data that a restore has replaced leads to the commands that bring it back", async () => {
+  const own = await start();
+  const former = await own.startArchiver();
+  await own.backUp();
+  await offered(former.archiver);
+  const { time } = former.archiver.state().archive;
+  await former.stop();
+  const next = await start();
+  next.store = own.store;
+  next.keyFile = own.keyFile;
+  const { archiver } = await next.startArchiver();
+  await expect(archiver.revisionAt(Date.parse(time))).rejects.toThrow(
+    `run "kubectl kvorum restore x --to ${time} --into past", and then undo with --from past`,
+  );
 });
 
 const name = (n) => `p/${String(n).padStart(4, "0")}/${"x".repeat(2000)}`;

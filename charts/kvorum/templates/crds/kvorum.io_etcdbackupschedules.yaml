@@ -316,14 +316,52 @@ spec:
                       type: integer
                       format: int64
                       description: The latest revision that can be restored.
+                    untimed:
+                      type: array
+                      description: The spans in the window during which the archiver could not see the cluster. Their writes can be restored by revision, but not by time.
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        description: One span. Both of its ends can be restored.
+                        required:
+                          - from
+                          - to
+                        properties:
+                          from:
+                            type: string
+                            format: date-time
+                            description: When the archiver last saw the cluster.
+                          to:
+                            type: string
+                            format: date-time
+                            description: When the archiver saw the cluster again.
                     lagSeconds:
                       type: integer
                       format: int64
-                      description: For how long the cluster may have had writes that are not in the store, rounded down to ten seconds.
+                      description: For how long the cluster may have had writes that the archive cannot restore, rounded down to ten seconds.
                     lastGap:
                       type: string
                       maxLength: 4096
-                      description: The revisions that were last compacted before the archiver could store them.
+                      description: The newest revisions that were compacted before the archiver read them, or whose segments are lost.
+                    skippedBackups:
+                      type: integer
+                      format: int64
+                      description: The number of backups whose manifest cannot be read. The archiver's log names them.
+                    previous:
+                      type: object
+                      description: Where the archive of the data before the last in-place restore or recovery ends.
+                      required:
+                        - clusterID
+                      properties:
+                        clusterID:
+                          type: string
+                          maxLength: 4096
+                          description: The ID of the cluster that had those data, in hex.
+                        revision:
+                          type: integer
+                          format: int64
+                          description: The latest revision of those data that could be restored when their archive ended.
                 rehearsal:
                   type: object
                   description: The state of the rehearsals.

@@ -1,6 +1,13 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdBackup, etcdBackupSchedule, etcdBackupStore, VOLUME } from "../../../support/operator-objects.ts";
+import {
+  etcdBackup,
+  etcdBackupSchedule,
+  etcdBackupStore,
+  etcdRestore,
+  VOLUME,
+} from "../../../support/operator-objects.ts";
+import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
 
@@ -81,4 +88,85 @@ test("a backup from the archive needs no cluster, and never counts as the cluste
   expect(command).toContain('--from-archive={"revision":3}');
   expect(backups().map(({ status }) => status.phase)).toEqual(["Verified", "Verified"]);
   expect(simulation.cluster().status.lastBackup).toBeUndefined();
+});
+
+const WINDOW = { recoverableFrom: "2026-11-01T10:00:00.000Z", time: "2026-11-01T11:00:00.000Z", revision: 9 };
+
+test("a gap turns Archiving off, raises one event, and gets its backup although the start has just had one", async () => {
+  const events = collectEvents(simulation);
+  await archives();
+  await reports({}, { backupCause: "a start", isInterrupted: true });
+  await simulation.after(0.001);
+  await reports(WINDOW);
+  const gap = { backupCause: "a gap", gapCause: "it was deleted", isInterrupted: true };
+  await reports({ ...WINDOW, lastGap: "revisions 10 to 20" }, gap);
+  await simulation.after(0.001);
+  expect([backups().length, archiving().status, schedule().archive.revision]).toEqual([2, "False", 9]);
+  expect(archiving().message).toMatch(/^nothing after revision 9 can be restored; a gap: the schedule takes one at /);
+  expect(events.filter((event) => event.startsWith("ArchiveGap"))).toEqual([
+    expect.stringContaining("the archive lacks revisions 10 to 20: it was deleted"),
+  ]);
+});
+
+test("the archiver stays during a restore in place, and the status keeps the end of the previous archive", async () => {
+  await archives();
+  await reports({ ...WINDOW, lastGap: "revisions 2 to 3" });
+  const { clusterID } = simulation.cluster().status;
+  const { uid } = simulation.objects.get("deployments", "h-archiver").metadata;
+  simulation.objects.create("backups", etcdBackup());
+  simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
+  const restore = () => simulation.objects.get("restores", "r").status;
+  await simulation.untilAtRest("it is restored", () => restore()?.phase === "Completed");
+  expect(restore().message).toMatch(/\. The archive has the previous data up to revision 9$/);
+  await simulation.after(0.001);
+  expect(simulation.objects.get("deployments", "h-archiver").metadata.uid).toBe(uid);
+  await reports({});
+  await simulation.after(0.001);
+  expect([schedule().archive.previous, schedule().archive.lastGap]).toEqual([{ clusterID, revision: 9 }, undefined]);
+});
+
+test("the Job that checks a backup for a restore in place needs a node of the first claim, and does not mount it", async () => {
+  simulation.objects.create("backups", etcdBackup());
+  simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
+  await simulation.lives();
+  const { spec } = simulation.objects.list("jobs").find(({ metadata }) => metadata.name.includes("check"))
+    .spec.template;
+  const { name } = spec.volumes.find(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === "data-x-0");
+  expect(spec.containers[0].volumeMounts.map((mount) => mount.name)).not.toContain(name);
+});
+
+test("a rehearsal rebuilds the revision that the status offers, and a failure names the archive", async () => {
+  await archives({ immediate: true });
+  await reports(WINDOW);
+  simulation.objects.patch("schedules", "h", { spec: { rehearsal: { schedule: "@hourly" } } });
+  const restorableAfter = async (days) => {
+    for (const each of [days, 0.0001, 0.0001, 0.0001]) await simulation.after(each);
+    return findCondition(schedule().conditions, "Restorable");
+  };
+  expect((await restorableAfter(0)).message).toContain("includes a rebuild of the revision in status.archive");
+  simulation.nature.jobs.rehearsalFailure = "ArchiveBroken";
+  expect(await restorableAfter(1 / 24)).toMatchObject({
+    status: "False",
+    message: expect.stringContaining("the revision in status.archive cannot be restored"),
+  });
+});
+
+test("the window of a suspended schedule shrinks with the backups that are deleted", async () => {
+  await archives({ schedule: "@hourly", immediate: true });
+  const after = (ms) => new Date(simulation.clock.nowMs + ms).toISOString();
+  const recoverableFrom = after(5000);
+  await simulation.after(1 / 24);
+  const window = { recoverableFrom, time: after(60_000), revision: 100_000 };
+  await reports(window);
+  await simulation.after(0.001);
+  simulation.objects.patch("schedules", "h", { spec: { suspend: true } });
+  await simulation.lives();
+  expect(schedule().archive).toMatchObject(window);
+  const [first, second] = backups().toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name));
+  simulation.objects.delete("backups", first.metadata.name);
+  await simulation.lives();
+  expect(Date.parse(schedule().archive.recoverableFrom)).toBeGreaterThan(Date.parse(second.status.completedAt));
+  simulation.objects.delete("backups", second.metadata.name);
+  await simulation.lives();
+  expect(Object.keys(schedule().archive)).toEqual(["clusterID"]);
 });

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { expiredSegments, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
+import { archiveState } from "../../../../operator/backup/archive/archive-state.ts";
+import { lastGap, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
+import { expiredKeys } from "../../../../operator/backup/archive/expiry.ts";
 import { OpenSegment } from "../../../../operator/backup/archive/open-segment.ts";
 import { pointAt, resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
 import { decodeSegment, encodeRows, encodeSegment } from "../../../../operator/backup/archive/segment-format.ts";
@@ -72,55 +74,117 @@ const base = (revision, hour) => {
 };
 const SEGMENTS = [segment(2, 10, 1), segment(11, 20, 2), segment(15, 30, 3), segment(31, 30, 5), segment(41, 50, 7)];
 
+const catalog = (parts) => ({
+  timeline: {},
+  segments: SEGMENTS,
+  untimed: [],
+  unreadable: new Map(),
+  skipped: [],
+  ...parts,
+});
+
 test("a window runs from a backup to the next gap", () => {
-  const windows = windowsOf({ segments: SEGMENTS, bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] });
-  expect(windows.map(({ from, to }) => [from[1], to[1]])).toEqual([
+  const windows = windowsOf(catalog({ bases: [base(5, 0), base(30, 4), base(35, 6), base(40, 6)] }));
+  expect(windows.map(({ first, last }) => [first, last])).toEqual([
     [5, 30],
     [35, 35],
     [40, 50],
   ]);
-  expect(windows[0].to[0]).toBe(5 * HOUR);
+  expect(windows.map(({ times }) => times)).toEqual([
+    { fromMs: HOUR, toMs: 5 * HOUR },
+    undefined,
+    { fromMs: 7 * HOUR, toMs: 7 * HOUR },
+  ]);
+});
+
+const without = (at) =>
+  catalog({ segments: SEGMENTS.slice(0, 4), bases: [], unreadable: new Map([[SEGMENTS[at].key, "lost"]]) });
+
+test("an unreadable segment is a gap, unless another archiver stored its revisions too", () => {
+  expect([0, 1, 2, 3].map((at) => lastGap(without(at)))).toEqual([
+    { first: 2, last: 10 },
+    { first: 11, last: 14 },
+    { first: 21, last: 30 },
+    undefined,
+  ]);
 });
 
 test.each([
-  ["the newest backup beyond keep", [base(10, 1.5), base(30, 4)], 3, [10, 20, 30]],
-  ["the oldest backup, if all are younger", [base(10, 1.5), base(30, 4)], 100, [10]],
-  ["their age, without a backup", [], 5.5, [10, 20]],
-  ["their age, once the timeline has ended", [base(10, 1.5)], 0.5, [10, 20, 30, 30, 50]],
-])("segments expire by %s", (_what, bases, keepHours, lasts) => {
-  expect(expiredSegments({ segments: SEGMENTS, bases }, keepHours * HOUR, 8 * HOUR).map(({ last }) => last)).toEqual(
-    lasts,
-  );
+  ["the newest backup beyond keep", [base(10, 1.5), base(30, 4)], [], 3, [10, 20, 30]],
+  ["the oldest backup, if all are younger", [base(10, 1.5), base(30, 4)], [], 100, [10]],
+  ["their age, if the oldest backup may be one that is skipped", [base(30, 4)], ["archived"], 6.5, [10]],
+  ["their age, without a backup", [], [], 5.5, [10, 20]],
+  ["their age, once the timeline has ended", [base(10, 1.5)], [], 0.5, [10, 20, 30, 30, 50]],
+])("segments expire by %s", (_what, bases, skipped, keepHours, lasts) => {
+  const keys = expiredKeys(catalog({ bases, skipped }), keepHours * HOUR, 8 * HOUR);
+  expect(SEGMENTS.filter(({ key }) => keys.has(key)).map(({ last }) => last)).toEqual(lasts);
+});
+
+test("an untimed span expires with the segments around it", () => {
+  const untimed = [1, 3].map((hour) => ({ fromMs: hour * HOUR, toMs: (hour + 0.5) * HOUR, key: `after ${hour}` }));
+  const keys = expiredKeys(catalog({ bases: [], untimed }), 5.5 * HOUR, 8 * HOUR);
+  expect(untimed.map(({ key }) => keys.has(key))).toEqual([true, false]);
 });
 
 test("a time between distant marks is restored only if nothing was written between them", async () => {
   const marks = [
     [HOUR, 5],
     [2 * HOUR, 5],
-    [3 * HOUR, 6],
+    [2 * HOUR + 4000, 6],
   ];
   const bytes = await encodeSegment({ ...HEADER, marks }, [encodeRows(ROWS)]);
   const from = { store: { read: async () => bytes } };
-  const catalogs = [{ timeline: {}, segments: [{ ...segment(5, 6, 3), size: bytes.length }], bases: [base(4, 0)] }];
+  const segments = [{ ...segment(5, 6, 2), timeMs: 2 * HOUR + 4000, size: bytes.length }];
+  const catalogs = [catalog({ segments, bases: [base(4, 0)] })];
   expect((await pointAt(from, catalogs, 1.5 * HOUR)).revision).toBe(5);
-  await expect(pointAt(from, catalogs, 2.5 * HOUR)).rejects.toThrow(
-    "are revision 5 at 1970-01-01T02:00:00.000Z and revision 6 at 1970-01-01T03:00:00.000Z",
+  await expect(pointAt(from, catalogs, 2 * HOUR + 3000)).rejects.toThrow(
+    "are 1970-01-01T02:00:00.000Z and 1970-01-01T02:00:04.000Z",
   );
 });
 
 test("a target that fits several EtcdClusters of one name is refused", async () => {
-  const catalogs = ["a", "b"].map((clusterUid) => ({
-    timeline: { clusterUid },
-    segments: SEGMENTS,
-    bases: [base(5, 0)],
-  }));
+  const catalogs = ["a", "b"].map((clusterUid) => catalog({ timeline: { clusterUid }, bases: [base(5, 0)] }));
   for (const target of [{}, { time: new Date(2 * HOUR).toISOString() }])
     await expect(resolveTarget({}, catalogs, target)).rejects.toThrow(
       /several EtcdClusters .* \(UID a until .*, UID b until /,
     );
 });
 
+test("a gap in one cluster's archive does not select the same revision of another cluster", async () => {
+  const catalogs = [
+    catalog({ timeline: { clusterUid: "a", clusterId: "1" }, bases: [base(5, 0)] }),
+    catalog({ timeline: { clusterUid: "b", clusterId: "2" }, segments: [segment(2, 99, 9)], bases: [base(5, 8)] }),
+  ];
+  await expect(resolveTarget({}, catalogs, { revision: 35 })).rejects.toThrow("several clusters of this name had");
+  expect((await resolveTarget({}, catalogs, { revision: 60 })).catalog).toBe(catalogs[1]);
+});
+
+const timesAfter = (hour) =>
+  windowsOf(catalog({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, hour)] }))[0].times;
+
 test("a window has only times at which the archiver ran", () => {
-  const [{ from, to }] = windowsOf({ segments: [segment(6, 5, 3), segment(6, 9, 0)], bases: [base(5, 1)] });
-  expect([from[0], to[0]]).toEqual([3 * HOUR, 3 * HOUR]);
+  expect([timesAfter(1), timesAfter(4)]).toEqual([{ fromMs: 3 * HOUR, toMs: 3 * HOUR }, undefined]);
+});
+
+test("the status gives up the times before the untimed spans that it cannot list", () => {
+  const untimed = Array.from({ length: 40 }, (_, at) => ({
+    fromMs: HOUR + at * 10_000,
+    toMs: HOUR + at * 10_000 + 5000,
+  }));
+  const { archive } = archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases: [base(5, 0)], untimed }), 1);
+  expect([archive.untimed.length, Date.parse(archive.recoverableFrom), Date.parse(archive.untimed[0].from)]).toEqual([
+    32,
+    untimed[7].toMs,
+    untimed[8].fromMs,
+  ]);
+});
+
+test.each([
+  ["the newest backup has them", 3, 3, undefined],
+  ["they changed after it", 3, 4, expect.stringContaining("users or roles have changed")],
+  ["its manifest predates the field, and there never was a user", undefined, 1, undefined],
+  ["its manifest predates the field, and there are users", undefined, 2, expect.stringContaining("users or roles")],
+])("the need to back up users follows from the store and the cluster: %s", (_what, stored, current, cause) => {
+  const bases = [{ ...base(5, 0), authRevision: stored }];
+  expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
 });

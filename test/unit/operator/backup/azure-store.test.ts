@@ -43,7 +43,7 @@ test.each([
   [403, "AuthenticationFailed", "AccessDenied", "the accountKey in its Secret"],
   [403, "AuthorizationPermissionMismatch", "AccessDenied", "Storage Blob Data Contributor"],
   [403, "KeyBasedAuthenticationNotPermitted", "AccessDenied", "set the store's serviceAccountName"],
-  [409, "BlobArchived", "Invalid", "rehydrate the blob"],
+  [409, "BlobArchived", "Archived", "rehydrate the blob"],
   [503, "ServerBusy", "Unavailable", "will be retried"],
   [409, "SomethingNew", "Unexpected", "look up this code"],
 ])("%i %s is %s, with a remedy and without the request's ID", async (status, code, fault, advice) => {
@@ -83,10 +83,15 @@ test.each([
 
 test("a listing follows the marker through an empty page", async () => {
   const pages: Record<string, [string[], string]> = { "": [["a"], "m1"], m1: [[], "m2"], m2: [["b"], ""] };
+  const more = {
+    a: "",
+    b: "<Last-Modified>Thu, 01 Jan 1970 00:00:07 GMT</Last-Modified><AccessTier>Archive</AccessTier>",
+  };
   const store = await storeBehind(({ url }, response) => {
     const [names, next] = pages[new URLSearchParams(url?.split("?")[1]).get("marker") ?? ""];
     const blobs = names.map(
-      (name) => `<Blob><Name>${name}</Name><Properties><Content-Length>3</Content-Length></Properties></Blob>`,
+      (name) =>
+        `<Blob><Name>${name}</Name><Properties><Content-Length>3</Content-Length>${more[name]}</Properties></Blob>`,
     );
     response.writeHead(200, { "content-type": "application/xml" });
     response.end(
@@ -94,8 +99,8 @@ test("a listing follows the marker through an empty page", async () => {
     );
   });
   expect(await Array.fromAsync(store.list(""))).toEqual([
-    { key: "a", size: 3 },
-    { key: "b", size: 3 },
+    { key: "a", size: 3, isArchived: false },
+    { key: "b", size: 3, modifiedMs: 7000, isArchived: true },
   ]);
 });
 

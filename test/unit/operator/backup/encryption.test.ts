@@ -85,7 +85,8 @@ test("after a change of keys the former one still opens what it has encrypted", 
 test("what an editor or a template leaves around a key does not matter", async () => {
   const identity = await generateX25519Identity();
   const keys = await encryptionKeys(testWorld(), keyFileOf("  # indented", `  ${identity} \t\r`, " "));
-  expect(keys).toEqual({ recipient: await identityToRecipient(identity), identities: [identity] });
+  const recipient = await identityToRecipient(identity);
+  expect(keys).toEqual({ recipient, recipients: [recipient], identities: [identity] });
 });
 
 test("without the right key a restore says what to do, and leaves the volume as it was", async () => {

@@ -1,3 +1,5 @@
+import { utimesSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findLatest } from "../../../../operator/backup/find-latest.ts";
 import { sourceOf } from "../../../../operator/backup/object-store.ts";
@@ -12,12 +14,14 @@ const X = { namespace: "ns", cluster: "x" };
 
 /** A store with a backup for each word: `uid/name@hour`, with `!` one whose manifest is missing, with `?` one that is none, with `*` one of a volume. */
 async function storeOf(words: string): Promise<VolumeStore> {
-  const store = new VolumeStore(nodeDisk, tempFolder());
+  const root = tempFolder();
+  const store = new VolumeStore(nodeDisk, root);
   for (const word of words.split(" ").filter((each) => each !== "")) {
     const [, clusterUid = "", backup = "", hour = "", mark] = /^(\w+)\/([\w-]+)@(\d+)(.?)$/.exec(word) ?? [];
     const key = snapshotKey({ ...X, clusterUid, backup });
     await store.put(key, sourceOf(new Uint8Array(8)));
     const completedAt = `2026-11-01T${hour}:00:00.000Z`;
+    utimesSync(join(root, key), new Date(completedAt), new Date(completedAt));
     const told = {
       key,
       clusterName: "x",
@@ -43,7 +47,8 @@ test.each([
   ["none without a manifest", "u/a@01 u/b@02!", undefined, "a", []],
   ["none that was read from a volume", "u/a@01 u/b@02*", undefined, "a", []],
   ["the last backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
-  ["none whose manifest is of something else", "u/a@01 u/b@02?", undefined, "a", []],
+  ["the newest one beside an older one that cannot be read", "u/a@02 u/b@01?", undefined, "a", []],
+  ["the newest one of a cluster beside another cluster's that cannot be read", "u/a@01 v/b@02?", "u", "a", []],
 ])("finds %s", async (_, words, clusterUid, name, others) => {
   const found = await findLatest(await storeOf(words), { ...X, clusterUid }, () => {});
   expect({ name: found.manifest.backupName, others: found.others }).toEqual({ name, others });
@@ -62,4 +67,15 @@ test.each([
     code: "BackupNotFound",
     message: expect.stringMatching(sentence) as string,
   });
+});
+
+test("a newer backup that cannot be read is not passed over, and the refusal names the one before", async () => {
+  await expect(findLatest(await storeOf("u/a@01 u/b@02?"), X, () => {})).rejects.toThrow(
+    /the latest backup cannot be read: ns\/x\/u\/b\/manifest.json .* set source.snapshot.key to ns\/x\/u\/a\/snapshot.db/,
+  );
+});
+
+test("every skipped backup is reported", async () => {
+  const { skipped } = await findLatest(await storeOf("u/a@02 u/b@01? u/c@03!"), X, () => {});
+  expect(skipped).toEqual([expect.stringContaining("u/b/manifest.json"), "ns/x/u/c/snapshot.db has no manifest"]);
 });

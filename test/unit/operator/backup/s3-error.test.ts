@@ -16,6 +16,7 @@ function system(code: string, message = `connect ${code} 10.0.0.1:9000`): Error 
 const table: readonly (readonly [what: string, Error, StoreFault])[] = [
   ["no such key", answer("NoSuchKey", 404), "NotFound"],
   ["HEAD of nothing", answer("NotFound", 404, "UnknownError"), "NotFound"],
+  ["an object in Glacier", answer("InvalidObjectState", 403), "Archived"],
   ["no such bucket", answer("NoSuchBucket", 404), "Invalid"],
   ["a wrong key id", answer("InvalidAccessKeyId", 403), "AccessDenied"],
   ["a wrong secret", answer("SignatureDoesNotMatch", 403), "AccessDenied"],

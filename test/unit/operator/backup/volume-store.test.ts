@@ -13,7 +13,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 async function listed(store: VolumeStore, prefix: string): Promise<StoredObject[]> {
   const objects: StoredObject[] = [];
-  for await (const object of store.list(prefix)) objects.push(object);
+  for await (const { key, size } of store.list(prefix)) objects.push({ key, size });
   return objects;
 }
 

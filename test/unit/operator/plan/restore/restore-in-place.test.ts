@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { previousDataText } from "../../../../../operator/plan/restore/previous-data.ts";
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/etcd-cluster.ts";
@@ -25,6 +26,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
     recorded: [],
     check: { kind: "Missing" },
     fetch: { kind: "NotBegun" },
+    archives: [],
   };
 }
 
@@ -35,4 +37,34 @@ test("what a survivor had takes no quorum's place that has come back meanwhile",
     reason: "QuorumReturned",
     message: expect.stringContaining("nothing was changed") as string,
   });
+});
+
+test.each([
+  ["no archive", [], undefined],
+  ["all of them", [{ clusterID: "old", revision: 70 }], "The archive has the previous data up to revision 70"],
+  [
+    "a part",
+    [{ clusterID: "c1", revision: 1e9, previous: { clusterID: "old", revision: 60 } }],
+    "The archive has the previous data up to revision 60, and lacks revisions 61 to 70",
+  ],
+  ["nothing", [{ clusterID: "old" }], "The archive cannot restore the previous data"],
+])("a restore says how much of the previous data is archived: %s", (_what, archives, text) => {
+  const restore = { status: { snapshot: { revision: 50 } } };
+  expect(previousDataText({ ...observation(true), restore, archives }, 1_000_000_070)).toBe(text);
+});
+
+test.each([
+  [400, { kind: "Wait", reason: "Stopping" }],
+  [undefined, { kind: "Wait", reason: "Stopping" }],
+  [300, { kind: "Fail", reason: "NoSpace", message: expect.stringMatching(/needs 360Mi .* data-x-0 has 300Mi free/) }],
+])("a snapshot of 100 MiB stops the members only if it may fit into the %s MiB that are free", (freeMib, step) => {
+  const { restore, cluster, ...rest } = observation(false);
+  const members = [{ name: "x-0", volumeFreeBytes: freeMib && freeMib * 2 ** 20 }];
+  const decided = restoreInPlace({
+    ...rest,
+    restore: { ...restore, status: { snapshot: restore.status.snapshot } },
+    cluster: { ...cluster, status: { ...cluster.status, members } },
+    check: { kind: "Succeeded", result: { ok: true, command: "backup-verify", sizeBytes: 100 * 2 ** 20 } },
+  });
+  expect(decided).toMatchObject(step);
 });

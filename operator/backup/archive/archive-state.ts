@@ -1,0 +1,69 @@
+import { UNTIMED_MAX, type ArchiverState, type ArchiveStatus } from "../../types/archive-schema.ts";
+import { readablePart, type Catalog } from "./catalog.ts";
+import { lastGap, lastRevision, windowsOf, type Gap, type Window } from "./coverage.ts";
+
+/** The revision of the users and roles in a new cluster. */
+const FIRST_AUTH_REVISION = 1;
+
+/** The part of an archiver's report that follows from the store. */
+export type ArchiveState = Pick<ArchiverState, "archive" | "backupCause" | "gapCause" | "isInterrupted">;
+
+/** What the status offers of a timeline, and whether it needs a backup. `authRevision` is the cluster's current one. */
+export function archiveState(catalog: Catalog, authRevision: number | undefined): ArchiveState {
+  const end = lastRevision(catalog);
+  // A backup may be ahead of the last segment.
+  const window = windowsOf(catalog).findLast(({ first }) => first <= end);
+  const gap = lastGap(catalog);
+  const isInterrupted = end > 0 && window?.last !== end;
+  const backupCause = backupCauseOf(catalog, { isInterrupted, hasGap: gap !== undefined, authRevision });
+  return {
+    archive: {
+      clusterID: catalog.timeline.clusterId,
+      ...(window && offer(window)),
+      ...(gap && { lastGap: `revisions ${String(gap.first)} to ${String(gap.last)}` }),
+      ...(catalog.skipped.length > 0 && { skippedBackups: catalog.skipped.length }),
+    },
+    ...(isInterrupted && { isInterrupted }),
+    ...(gap && { gapCause: gapCause(catalog, gap) }),
+    ...(backupCause !== undefined && { backupCause }),
+  };
+}
+
+/** The times keep their milliseconds, because a rounded one may lie outside the window. */
+function offer({ last: revision, times, untimed }: Window): ArchiveStatus {
+  if (!times) return { revision };
+  const listed = untimed.slice(-UNTIMED_MAX).map(({ fromMs, toMs }) => ({ from: text(fromMs), to: text(toMs) }));
+  return {
+    recoverableFrom: text(untimed.at(-UNTIMED_MAX - 1)?.toMs ?? times.fromMs),
+    time: text(times.toMs),
+    revision,
+    ...(listed.length > 0 && { untimed: listed }),
+  };
+}
+
+function text(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+function gapCause({ segments, unreadable }: Catalog, gap: Gap): string {
+  const lost = segments.findLast(
+    ({ key, first, last }) => first <= gap.last && last >= gap.first && unreadable.has(key),
+  );
+  if (!lost) return "a compaction overtook the archiver, or their segments were deleted";
+  return `the segment ${lost.key} cannot be read: ${unreadable.get(lost.key) ?? ""}`;
+}
+
+/** The operator limits the backups out of turn for each of these texts separately. */
+function backupCauseOf(
+  catalog: Catalog,
+  facts: { readonly isInterrupted: boolean; readonly hasGap: boolean; readonly authRevision: number | undefined },
+): string | undefined {
+  const { bases } = readablePart(catalog);
+  const [end, newest] = [lastRevision(catalog), bases.at(-1)];
+  if (facts.isInterrupted && (newest?.revision ?? 0) < end)
+    return facts.hasGap
+      ? "the archive has a gap, and needs a backup to continue from"
+      : "the archive needs a backup to start from";
+  const isOutdated = newest && (newest.authRevision ?? FIRST_AUTH_REVISION) < (facts.authRevision ?? 0);
+  return isOutdated ? "users or roles have changed, and only a backup holds them" : undefined;
+}

@@ -1,0 +1,30 @@
+import { isAboutObject, JobError, jobErrorOf } from "../job-error.ts";
+import type { JobEnvironment } from "../job-result.ts";
+import type { StoreFlags } from "../open-store.ts";
+import { runJob } from "../run-job.ts";
+import { rebuildSnapshot } from "./rebuild-snapshot.ts";
+import type { Timeline } from "./segment-name.ts";
+
+/** What `kvorum-operator archive-verify` is told. */
+export interface ArchiveVerifyFlags extends StoreFlags, Timeline {
+  readonly revision: number;
+  readonly workFolder: string;
+}
+
+/** Rebuilds a revision from the archive as a restore would, checks the snapshot, and discards it. */
+export function archiveVerify(flags: ArchiveVerifyFlags, environment: JobEnvironment): Promise<number> {
+  return runJob(flags, environment, async (open, world) => {
+    const { revision, clusterUid: clusterUID, clusterId: clusterID, encryptionKeyFile: keyFile, workFolder } = flags;
+    const from = { store: await open(), keyFile, world };
+    try {
+      const { spooled } = await rebuildSnapshot(from, flags, { revision, clusterUID, clusterID }, workFolder);
+      await spooled.file.close();
+      await world.disk.remove(spooled.file.path);
+    } catch (error) {
+      const failure = jobErrorOf(error);
+      const isAboutArchive = isAboutObject(failure) || failure.code === "TargetNotCovered";
+      throw isAboutArchive ? new JobError("ArchiveBroken", failure.message, { cause: error }) : error;
+    }
+    return { ok: true, command: "archive-verify", revision };
+  });
+}

@@ -1,0 +1,141 @@
+import { encryptionKeys } from "../encryption-keys.ts";
+import { listBackups, type ListedBackup } from "../list-backups.ts";
+import { backupPrefix, catalogOf, listArchive, type Catalog } from "./catalog.ts";
+import { expiredKeys } from "./expiry.ts";
+import type { SegmentHeader } from "./segment-format.ts";
+import type { StoredSegment, StoredUntimedSpan, Timeline } from "./segment-name.ts";
+import { readSegment, type SegmentStore } from "./segment-store.ts";
+import { UnreadableFilesError } from "./unreadable-files.ts";
+
+/** What one round of the scrub reads. A larger segment uses up the next rounds too. */
+const SCRUB = { segments: 60, bytes: 2 * 2 ** 20 } as const;
+
+/** What an archiver knows of its timeline in the store: its uploads, the last listing, and what it has read back. */
+export class Inventory {
+  readonly #timeline: Timeline;
+  readonly #log: (line: string) => void;
+  /** It keeps a segment that has vanished until it expires, so that the loss shows as a gap. */
+  readonly #segments = new Map<string, StoredSegment>();
+  readonly #untimed = new Map<string, StoredUntimedSpan>();
+  #backups: readonly ListedBackup[] = [];
+  #recipients: readonly string[] = [];
+  /** The causes that the last listing shows, by key. */
+  #unavailable: ReadonlyMap<string, string> = new Map();
+  /** The causes that last until the scrub reads the segment. */
+  readonly #damaged = new Map<string, string>();
+  #scrubQueue: StoredSegment[] = [];
+  #scrubBytes = 0;
+  #catalog: Catalog | undefined;
+
+  constructor(timeline: Timeline, log: (line: string) => void) {
+    this.#timeline = timeline;
+    this.#log = log;
+  }
+
+  /** The same object until something changes. */
+  get catalog(): Catalog {
+    return (this.#catalog ??= this.#currentCatalog());
+  }
+
+  /** Notes an upload. */
+  add(file: StoredSegment | StoredUntimedSpan): void {
+    if ("size" in file) this.#segments.set(file.key, file);
+    else this.#untimed.set(file.key, file);
+    this.#catalog = undefined;
+  }
+
+  async listBackups({ store, keyFile, world }: SegmentStore): Promise<void> {
+    const known = new Set(this.catalog.skipped);
+    this.#recipients = keyFile === undefined ? [] : (await encryptionKeys(world, keyFile)).recipients;
+    this.#backups = await listBackups(store, backupPrefix(this.#timeline), this.#backups);
+    this.#catalog = undefined;
+    for (const cause of this.catalog.skipped) if (!known.has(cause)) this.#log(`skipping a backup: ${cause}`);
+  }
+
+  /**
+   * Compares the store with what it should hold, and returns the catalogs of this EtcdCluster's earlier timelines. Another
+   * cluster of the same name may still be running elsewhere, so it is left out.
+   */
+  async listSegments({ store }: SegmentStore): Promise<readonly Catalog[]> {
+    // A listing may lack what is uploaded while it runs.
+    const missing = new Set(this.#segments.keys());
+    const folders = await listArchive(store, this.#timeline, this.#segments);
+    const own = folders.find(({ timeline }) => timeline.clusterId === this.#timeline.clusterId);
+    for (const found of own?.segments ?? []) {
+      const { key, size } = found;
+      missing.delete(key);
+      if ((this.#segments.get(key)?.size ?? size) !== size) this.#damaged.set(key, "its size has changed");
+      this.#segments.set(key, found);
+    }
+    for (const span of own?.untimed ?? []) this.#untimed.set(span.key, span);
+    const unavailable = new Map(own?.unreadable);
+    for (const key of missing) unavailable.set(key, "it was deleted from the store");
+    this.#unavailable = unavailable;
+    this.#catalog = undefined;
+    return folders.filter((folder) => folder !== own).map((folder) => catalogOf(folder, this.#backups));
+  }
+
+  /** Deletes what retention does not keep, in this timeline and in the `earlier` ones. */
+  async deleteExpired(
+    { store }: SegmentStore,
+    earlier: readonly Catalog[],
+    keepMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const keys = new Set([...earlier, this.catalog].flatMap((each) => [...expiredKeys(each, keepMs, Date.now())]));
+    // The newest one says where to continue.
+    keys.delete(this.catalog.segments.at(-1)?.key ?? "");
+    if (keys.size === 0) return;
+    this.#scrubQueue = this.#scrubQueue.filter(({ key }) => !keys.has(key));
+    for (const files of [this.#segments, this.#untimed, this.#damaged]) for (const key of keys) files.delete(key);
+    this.#catalog = undefined;
+    this.#log(`deleting ${String(keys.size)} expired files`);
+    for (const key of keys) if (!signal.aborted) await store.delete(key);
+  }
+
+  /** Reads the next segments back, from the newest to the oldest and then from the newest again. */
+  async scrub(from: SegmentStore): Promise<void> {
+    if (this.#scrubQueue.length === 0) this.#scrubQueue = [...this.catalog.segments];
+    this.#scrubBytes = Math.min(0, this.#scrubBytes) + SCRUB.bytes;
+    for (let count = 0; count < SCRUB.segments && this.#scrubBytes > 0;) {
+      const segment = this.#scrubQueue.pop();
+      if (!segment) return;
+      if (this.#unavailable.has(segment.key)) continue;
+      count++;
+      this.#scrubBytes -= segment.size;
+      await this.verify(from, segment);
+    }
+  }
+
+  /** Reads a segment back, and notes whether that worked. */
+  async verify(from: SegmentStore, segment: StoredSegment): Promise<SegmentHeader | undefined> {
+    const { key } = segment;
+    try {
+      const { header } = await readSegment(from, segment);
+      if (this.#damaged.delete(key)) this.#catalog = undefined;
+      return header;
+    } catch (error) {
+      if (!(error instanceof UnreadableFilesError)) throw error;
+      if (!this.#damaged.has(key)) this.#log(error.message);
+      this.#damaged.set(key, error.causes.get(key) ?? error.message);
+      this.#catalog = undefined;
+      return undefined;
+    }
+  }
+
+  #currentCatalog(): Catalog {
+    const folder = {
+      timeline: this.#timeline,
+      segments: [...this.#segments.values()],
+      untimed: [...this.#untimed.values()],
+    };
+    const catalog = catalogOf(
+      { ...folder, unreadable: new Map([...this.#damaged, ...this.#unavailable]) },
+      this.#backups,
+    );
+    const locked = catalog.bases
+      .filter(({ encryptedFor }) => encryptedFor !== undefined && !this.#recipients.includes(encryptedFor))
+      .map(({ key }) => [key, "none of the store's keys can decrypt it"] as const);
+    return { ...catalog, unreadable: new Map([...catalog.unreadable, ...locked]) };
+  }
+}

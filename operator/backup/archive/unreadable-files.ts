@@ -1,0 +1,68 @@
+import { isAboutObject, JobError, jobErrorOf } from "../job-error.ts";
+import { IN_ARCHIVE_TIER, type Catalog } from "./catalog.ts";
+
+/** Each attempt leaves out at least one more file. */
+const FAILURES_MAX = 16;
+
+/** Segments or base backups that are damaged, gone, in an archive tier or encrypted with a lost key. */
+export class UnreadableFilesError extends JobError {
+  /** The cause, by key. */
+  readonly causes: ReadonlyMap<string, string>;
+
+  constructor(code: JobError["code"], causes: ReadonlyMap<string, string>) {
+    super(code, [...causes].map(([key, cause]) => `${key} cannot be read: ${cause}`).at(-1) ?? "");
+    this.causes = causes;
+  }
+}
+
+/** Runs the read of one file, and throws an UnreadableFilesError if the fault is that file's. */
+export async function readingFile<T>(key: string, read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    const failure = jobErrorOf(error);
+    throw isAboutObject(failure) ? new UnreadableFilesError(failure.code, new Map([[key, failure.message]])) : error;
+  }
+}
+
+/**
+ * Runs `work`, and repeats it without the files that it cannot read. An earlier backup or another archiver's segment may
+ * then lead to the same target. If none does, the error has the code of the first failure.
+ */
+export async function avoidingUnreadable<T>(
+  catalogs: readonly Catalog[],
+  work: (catalogs: readonly Catalog[]) => Promise<T>,
+): Promise<T> {
+  const failures: UnreadableFilesError[] = [];
+  // A listing does not show whether an object was restored from Glacier, so archived files are tried until one fails.
+  let triesArchived = catalogs.some(({ unreadable }) =>
+    [...unreadable.values()].some((cause) => cause === IN_ARCHIVE_TIER),
+  );
+  for (;;) {
+    try {
+      return await work(catalogs.map((catalog) => withFailures(catalog, failures, triesArchived)));
+    } catch (error) {
+      if (error instanceof UnreadableFilesError && failures.length < FAILURES_MAX) {
+        failures.push(error);
+        triesArchived &&= error.code !== "ObjectArchived";
+        continue;
+      }
+      if (!(error instanceof JobError) || error.code !== "TargetNotCovered") throw error;
+      if (!triesArchived) throw new JobError(failures[0]?.code ?? error.code, error.message, { cause: failures[0] });
+      // The refusal must not name a point that depends on an archived file.
+      triesArchived = false;
+    }
+  }
+}
+
+function withFailures(catalog: Catalog, failures: readonly UnreadableFilesError[], triesArchived: boolean): Catalog {
+  const causes = new Map(failures.flatMap((failure) => [...failure.causes]));
+  const unreadable = new Map(
+    [...catalog.unreadable].filter(([, cause]) => !triesArchived || cause !== IN_ARCHIVE_TIER),
+  );
+  for (const { key } of [...catalog.segments, ...catalog.bases]) {
+    const cause = causes.get(key);
+    if (cause !== undefined) unreadable.set(key, cause);
+  }
+  return { ...catalog, unreadable };
+}

@@ -1,0 +1,16 @@
+import { stat } from "node:fs/promises";
+import { DiskError } from "../../ports/disk-error.ts";
+
+/** The size of a file and the time of its last change. Undefined if the file does not exist. */
+export async function fileStats(
+  path: string,
+): Promise<{ readonly size: number; readonly modifiedMs: number } | undefined> {
+  try {
+    const { size, mtimeMs } = await stat(path);
+    return { size, modifiedMs: mtimeMs };
+  } catch (cause) {
+    const error = new DiskError("stat", path, cause);
+    if (error.code === "ENOENT") return undefined;
+    throw error;
+  }
+}
