@@ -16,6 +16,8 @@ export function deletion(observation: Observation): Decision | undefined {
     return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
   const orphan = unlessBackingOff(observation, stopOrphan(observation));
   if (orphan) return orphan;
+  if (observation.takeOver && observation.claims.every(({ isOurs, terminating }) => !isOurs || terminating))
+    return letGo(observation, "Deleting", "the cluster has no data of its own: the etcd has only its own members");
   switch (asked.policy) {
     case "Retain":
       return letGo(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");

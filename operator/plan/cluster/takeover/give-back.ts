@@ -12,8 +12,13 @@ export function giveBack(observation: Quorate): Decision {
     const isLeft = observation.pods.length > 0 || observation.claims.some(({ isOurs }) => isOurs);
     return isLeft ? wait("GivingBack", "waiting for the pods and PVCs to be deleted", RETRY_MS.pod) : undefined;
   };
-  const emptied = { ...observation, cluster: { ...observation.cluster, wanted: 0 } };
-  return leaveSource(observation, "start them again") ?? shrink(emptied) ?? stopping() ?? end("GivenBack");
+  return leaveSource(observation, "start them again") ?? discardVolumes(observation) ?? stopping() ?? end("GivenBack");
+}
+
+/** Members that have left cannot be adopted, so their claims go whatever the deletion policy says. */
+function discardVolumes(observation: Quorate): Decision | undefined {
+  const decision = shrink({ ...observation, cluster: { ...observation.cluster, wanted: 0 } });
+  return decision && { ...decision, reason: "GivingBack" };
 }
 
 /**
@@ -31,7 +36,8 @@ export function giveBackBeforeDeletion(observation: Observation): Decision | und
   }
   const remedy =
     "repair them, or stop them and set spec.bootstrap.takeOver.goal to Finish to delete the cluster without giving back";
-  if (members) return leaveSource({ ...observation, members }, remedy) ?? end("GivenBack");
+  const quorate = members && { ...observation, members };
+  if (quorate) return leaveSource(quorate, remedy) ?? discardVolumes(quorate) ?? end("GivenBack");
   return wait(
     "TakeOverBlocked",
     `cannot give back, because the etcd's members have no quorum: ${remedy}`,

@@ -15,6 +15,7 @@ export const RESOURCES = {
   statefulSets: "apps/v1/statefulsets",
   deployments: "apps/v1/deployments",
   jobs: "batch/v1/jobs",
+  events: "events.k8s.io/v1/events",
   pods: "v1/pods",
   claims: "v1/persistentvolumeclaims",
   services: "v1/services",

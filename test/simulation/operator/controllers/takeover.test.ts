@@ -92,6 +92,30 @@ describe("a takeover", () => {
     expect([hosts(), simulation.objects.find("configMaps", "x-takeover")]).toEqual([["etcd-0"], undefined]);
   });
 
+  test.each(["Retain", "SnapshotThenDelete"])(
+    "a deletion under %s leaves no claims, so it can be applied again",
+    async (deletionPolicy) => {
+      await hold({ deletionPolicy, finalBackup: { storeRef: { name: "s" } } });
+      simulation.objects.delete("clusters", "x");
+      await simulation.untilAtRest("it is gone", () => !simulation.objects.find("clusters", "x"));
+      const reasons = simulation.objects.list("events").map(({ reason }) => reason);
+      expect([hosts(), simulation.objects.list("claims")]).toEqual([["etcd-0"], []]);
+      expect(reasons).not.toContain("FinalBackupFailed");
+      // The simulation has no garbage collector.
+      for (const kind of [
+        "statefulSets",
+        "services",
+        "serviceAccounts",
+        "configMaps",
+        "networkPolicies",
+        "disruptionBudgets",
+      ])
+        for (const { metadata } of simulation.objects.list(kind)) simulation.objects.delete(kind, metadata.name);
+      await hold();
+      expect(ready().status).toBe("True");
+    },
+  );
+
   test("with Finish, a deletion still gives back to a source that was only briefly down", async () => {
     await hold();
     goOn("Finish");
