@@ -21,6 +21,7 @@ import { grow, shrink } from "./cluster/membership/replicas.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
 import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-members.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
+import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
 import { discardSuperseded, renewVolumes } from "./cluster/storage/renew-volumes.ts";
 import { adoptPods, replaceStatefulSet } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
@@ -87,6 +88,12 @@ function planWithQuorum(observation: Quorate): Decision {
     authenticationOff(observation) ??
     rollout(observation) ??
     authenticationOn(observation) ??
-    steadyState(observation)
+    settle(observation)
   );
+}
+
+/** A cluster matches its spec only once its volumes have their size. */
+function settle(observation: Quorate): Decision {
+  const steady = steadyState(observation);
+  return steady.reason === "AsWanted" ? (awaitExpansion(observation) ?? steady) : steady;
 }

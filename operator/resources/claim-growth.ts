@@ -6,7 +6,7 @@ import { wantedVolumeSize } from "./volume-size.ts";
 
 /** The part of a claim that says how large it is to be. */
 export interface ClaimSize extends ExistingClaim {
-  readonly status?: { readonly phase?: string };
+  readonly status?: { readonly phase?: string; readonly capacity?: Readonly<Record<string, string>> };
 }
 
 /** A merge patch that asks for a larger volume. */
@@ -16,7 +16,8 @@ export interface ClaimGrowth {
 
 /**
  * What to change in a claim that is smaller than the spec wants; undefined if it is not. A StatefulSet's claim template
- * cannot change, so claims grow one by one, also those of members that come later. They never shrink.
+ * cannot change, so claims grow one by one, also those of members that come later. A volume that is large enough is left
+ * alone. An unfinished expansion to a size that the spec has since lowered gets the lower size.
  */
 export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth | undefined {
   // The API server expands only bound claims.
@@ -25,6 +26,9 @@ export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth
   const current = quantityValue(claim.spec?.resources?.requests?.["storage"] ?? "");
   const size = wantedVolumeSize(cluster);
   const wanted = quantityValue(size);
-  if (current === undefined || wanted === undefined || current >= wanted) return undefined;
+  if (current === undefined || wanted === undefined) return undefined;
+  const capacity = quantityValue(claim.status?.capacity?.["storage"] ?? "") ?? current;
+  // The API server rounds a fraction of a byte.
+  if (capacity >= wanted || Math.abs(current - wanted) < 1) return undefined;
   return { spec: { resources: { requests: { storage: size } } } };
 }

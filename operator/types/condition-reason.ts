@@ -39,6 +39,8 @@ export const CLUSTER_REASONS = {
   ReplacingMember: "a member whose disk is lost is being replaced",
   RenewingVolume: "a member is being replaced to give it a new volume",
   RenewalBlocked: "a volume has to be replaced, and that needs manual intervention",
+  ExpandingVolumes: "a volume is smaller than the spec asks for, and the operator waits for its expansion",
+  ExpansionStalled: "the expansion of a volume has failed, or has made no progress for five minutes",
   RolloutInProgress: "outdated pods are being restarted one at a time",
   UpgradeWaiting: "the operator was upgraded, and is restarting another cluster first",
   RolloutBlocked: "a restart has to wait, because it would lose the quorum or a disk",

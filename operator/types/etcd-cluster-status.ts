@@ -105,7 +105,7 @@ export const ETCD_CLUSTER_STATUS = {
     volumeSize: {
       type: "string",
       maxLength: 32,
-      description: "The size granted to the members' volumes. If the sizes differ, the smallest.",
+      description: "The capacity of the members' volumes. If they differ, the smallest. Absent until a PVC is bound.",
     },
     autoGrowSize: text(
       "The volume size that spec.storage.autoGrow has reached. It remains when autoGrow is removed, so that new members get volumes of this size.",
@@ -132,7 +132,7 @@ export const ETCD_CLUSTER_STATUS = {
         started: flag("Whether the operator has seen the member running."),
       },
     },
-    leader: text("The pod that is the leader."),
+    leader: text("The pod that is the leader. Empty while the operator sees no quorum."),
     version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
     etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
     storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),

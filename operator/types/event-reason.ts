@@ -49,6 +49,7 @@ export const EVENT_REASONS = {
   DefragmentationStarted: { type: "Normal", meaning: "the operator started to defragment a member" },
   AlarmDisarmed: { type: "Normal", meaning: "the operator disarmed the NOSPACE alarm" },
   VolumesGrowing: { type: "Normal", meaning: "the operator is expanding the volumes because of spec.storage.autoGrow" },
+  ExpansionStalled: { type: "Warning", meaning: "the expansion of a volume has failed or makes no progress" },
   RenewalStarted: { type: "Normal", meaning: "the operator started to replace volumes" },
   RenewalBlocked: { type: "Warning", meaning: "a volume has to be replaced, and that needs manual intervention" },
   StatefulSetReplaced: { type: "Normal", meaning: "the StatefulSet is re-created with another claim template" },

@@ -6,6 +6,7 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   BackupFailed: "backup-failed.md",
   BootstrapInterrupted: "bootstrap-interrupted.md",
   ClusterIDMismatch: "cluster-id-mismatch.md",
+  ExpansionStalled: "expansion-stalled.md",
   FinalBackupFailed: "final-backup-failed.md",
   ForeignMember: "foreign-member.md",
   ForeignObject: "foreign-object.md",

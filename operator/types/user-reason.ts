@@ -9,6 +9,7 @@ export const USER_REASONS = {
   NameTaken: "another EtcdUser manages the same user",
   UserExists: "the user exists in etcd and was not created by an EtcdUser; the operator leaves it unchanged",
   SecretExists: "a Secret of the same name has another owner; the operator leaves it unchanged",
+  SecretRefused: "the API server rejects the user's Secret; the operator retries",
   ClusterNotFound: "the EtcdCluster does not exist",
   ClusterDeleted: "the EtcdCluster is being deleted",
   ClusterPaused: "the EtcdCluster is paused",

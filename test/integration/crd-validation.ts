@@ -114,6 +114,7 @@ function takenBack(server: BareApiServer): void {
   verdicts.check(wish.isDone, "a cluster that is there may be told to adopt what it found");
   const late = patchStatus(server, "resized", { volumeSize: "20Gi" });
   verdicts.check(late.isDone && patchStatus(server, "resized", { replicas: 3 }).isDone, "volumes may be larger");
+  verdicts.check(resize("15Gi").isDone, "an increase is accepted, even if the volumes are larger already");
 }
 
 /** A change that sets `renewal` together with other storage is accepted, and so is its revert. */

@@ -103,12 +103,19 @@ export function observedPod(
     upToDate: isFromTemplate(pod.metadata, set?.spec?.template) && !needsRestart(pod, set),
     sinceMs: deletedMs(pod) ?? (since === undefined ? 0 : Date.parse(since)),
     ...(trouble !== undefined && { trouble }),
+    ...startState(pod),
     ...(withdrawnAt !== undefined && { withdrawnMs: Date.parse(withdrawnAt) }),
     ...(!isOfLife(pod, lifeOf(cluster)) && { isFormer: true }),
     ...((isOwnerless(cluster.metadata.name, pod) || isOrphaning(set) || isOfEarlierSet(pod, set)) && {
       isOrphan: true,
     }),
   };
+}
+
+function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed"> {
+  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  const hasCrashed = status?.containerStatuses?.some(({ lastState }) => (lastState?.terminated?.exitCode ?? 0) !== 0);
+  return { ...(scheduled?.status === "False" && { isUnscheduled: true }), ...(hasCrashed && { hasCrashed }) };
 }
 
 /** The deletion timestamp is the end of the grace period. The kubelet may call the pod ready until then. */
@@ -124,6 +131,7 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
   const owner = labels?.[LABELS.clusterUid];
   const isOurs = owner === cluster.metadata.uid;
   const size = claim.spec?.resources?.requests?.["storage"];
+  const capacity = claim.status?.capacity?.["storage"];
   return {
     ordinal,
     uid,
@@ -132,6 +140,7 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     ...(!isOurs && owner !== undefined && { formerUid: owner }),
     isFilled: annotations?.[ANNOTATIONS.restoredFor] === lifeOf(cluster),
     ...(size !== undefined && { size }),
+    ...(capacity !== undefined && { capacity }),
   };
 }
 

@@ -1,5 +1,6 @@
 import { failpoint } from "../../config/failpoint.ts";
 import type { EtcdFailure, EtcdFailureKind } from "../../etcd/etcd-failure.ts";
+import { isFault } from "../../kube/kube-error.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
@@ -35,6 +36,7 @@ const REFUSALS: ReadonlySet<UserReason> = new Set([
   "NameTaken",
   "UserExists",
   "SecretExists",
+  "SecretRefused",
   "ChangeRefused",
   "Drifted",
 ]);
@@ -132,15 +134,25 @@ export class EtcdUserController {
   }
 
   async #writeSecret(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
-    if (!hasAuthority(this.#world, cluster)) return { requeueAfterMs: LOOK_AGAIN_MS };
+    if (!hasAuthority(this.#world, cluster))
+      return this.#awaitSecret(user, `waiting until the members of EtcdCluster ${cluster.metadata.name} trust its CA`);
     try {
       await writeUserSecret(this.#world, user, cluster);
     } catch (error) {
+      if (isFault(error, "Forbidden", "Invalid"))
+        return this.#refuse(user, "SecretRefused", `the API server rejected the request to ${error.message}`);
       if (!(error instanceof ForeignObjectError)) throw error;
       return this.#refuse(user, "SecretExists", error.message);
     }
     await failpoint("after-write-user-secret");
     return { requeueAfterMs: 0 };
+  }
+
+  /** A user that is Ready stays so, because its Secret may only be due for renewal. */
+  async #awaitSecret(user: EtcdUser, message: string): Promise<WorkResult> {
+    if (findCondition(user.status?.conditions, "Ready")?.reason === "MakingUser")
+      await this.#say(user, "MakingUser", message);
+    return { requeueAfterMs: LOOK_AGAIN_MS };
   }
 
   async #refuse(user: EtcdUser, reason: UserReason, message: string): Promise<WorkResult> {
@@ -178,10 +190,11 @@ export class EtcdUserController {
   }
 }
 
-function readyText(user: EtcdUser, { metadata, spec }: EtcdCluster): string {
+function readyText(user: EtcdUser, { metadata, spec, status }: EtcdCluster): string {
   const text = `user ${userName(user)} matches the spec`;
+  if (status?.auth?.enabled === true) return text;
   return spec.auth?.enabled
-    ? text
+    ? `${text}; authentication is not enabled yet in EtcdCluster ${metadata.name}`
     : `${text}; spec.auth of EtcdCluster ${metadata.name} does not enable authentication`;
 }
 

@@ -1,5 +1,5 @@
 import type { HexId } from "../../types/hex-id.ts";
-import { podName } from "../../types/names.ts";
+import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
 
@@ -67,6 +67,9 @@ export function complaint(observation: Observation, ordinal: number): string {
   if (!pod) return `${name} has no pod${inBrackets(observation.statefulSet?.trouble)}`;
   const { process, sinceMs, trouble } = pod;
   if (pod.terminating) return `${name} is being deleted`;
+  const unbound = process.kind === "Unreachable" ? unboundClaim(observation, ordinal) : undefined;
+  // A claim can also be pending because its pod has no node, and only the scheduler knows why.
+  if (unbound !== undefined) return `${name} cannot start${inBrackets(trouble)}, and ${unbound}`;
   // While the kubelet still calls the pod ready, its time is not that of the trouble.
   const when = pod.ready ? "" : ` ${since(sinceMs)}`;
   switch (process.kind) {
@@ -84,6 +87,15 @@ export function complaint(observation: Observation, ordinal: number): string {
         ? `${name} is not ready${when}`
         : `${name} is unhealthy${when}${inBrackets(process.errors[0])}`;
   }
+}
+
+/** Describes the claim of an ordinal if it has no volume. */
+export function unboundClaim(observation: Observation, ordinal: number): string | undefined {
+  const unbound = claimAt(observation, ordinal)?.unbound;
+  if (!unbound) return undefined;
+  const { phase, className, report } = unbound;
+  const ofClass = className === undefined ? "without a StorageClass" : `of StorageClass ${className}`;
+  return `PVC ${claimName(observation.cluster.name, ordinal)} ${ofClass} is ${phase}${inBrackets(report)}`;
 }
 
 function inBrackets(words: string | undefined): string {

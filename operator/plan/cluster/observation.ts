@@ -5,6 +5,7 @@ import type { RunningMember } from "../../types/running-member.ts";
 import type { TlsMode } from "../../types/tls-schema.ts";
 import type { CaRotation } from "../tls/ca-rotation.ts";
 import type { JobOutcome } from "../backup/job-outcome.ts";
+import type { Expansion, UnboundClaim } from "./storage/claim-state.ts";
 import type { ObjectKind } from "./object-kind.ts";
 import type { Operation } from "./operation.ts";
 import type { Refusal } from "./refusal.ts";
@@ -215,6 +216,8 @@ export interface Latched {
   readonly voters?: number;
   /** `status.learners`. */
   readonly learners?: number;
+  /** Since when the Ready condition has been False. */
+  readonly unreadySinceMs?: number;
   /** `status.autoGrowSize`. */
   readonly autoGrowSize?: string;
   /** `status.members`, the only source of information about members that have stopped responding. */
@@ -269,6 +272,10 @@ export interface Pod {
   readonly withdrawnMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly trouble?: string;
+  /** Whether no node has been found for the pod. */
+  readonly isUnscheduled?: boolean;
+  /** Whether its container has exited with an error before. */
+  readonly hasCrashed?: boolean;
   /** Whether the pod was created for data that a restore in place has since replaced. */
   readonly isFormer?: boolean;
   /** Whether no StatefulSet owns the pod, or its owner is about to release it. */
@@ -341,6 +348,10 @@ export interface Claim {
   readonly isFilled?: boolean;
   /** The requested size, as a Kubernetes quantity. */
   readonly size?: string;
+  /** The size that the volume has. Undefined until the claim is bound. */
+  readonly capacity?: string;
+  readonly unbound?: UnboundClaim;
+  readonly expansion?: Expansion;
   /** Why the volume has to be replaced, in words. */
   readonly renewalCause?: string;
   /** Whether the claim was made for an earlier `spec.storage`, so that no new member should start on it. */

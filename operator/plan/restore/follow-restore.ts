@@ -21,13 +21,12 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
   if (status?.clusterID === undefined) return founding(observation, cluster, known);
   if (isComplete(cluster)) return { kind: "Complete", ...known };
   const joined = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
-  return {
-    kind: "Wait",
-    phase: "Joining",
-    reason: "Joining",
-    message: `${metadata.name}: ${joined}${progressOf(cluster)}`,
-    ...known,
-  };
+  const waiting = { kind: "Wait", phase: "Joining", ...known } as const;
+  const available = findCondition(status.conditions, "Available");
+  if (available?.reason !== "NoSpace")
+    return { ...waiting, reason: "Joining", message: `${metadata.name}: ${joined}${progressOf(cluster)}` };
+  const alarm = "the restore completes when the alarm NOSPACE is disarmed";
+  return { ...waiting, reason: "NoSpace", message: `${metadata.name}: ${joined}, and ${alarm}: ${available.message}` };
 }
 
 /** A claim that was replaced after the cluster had begun no longer says what it was filled with. */
@@ -100,7 +99,9 @@ function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
   return isSeen && isWhole && isTrue(status.conditions, "Available");
 }
 
+/** A cluster that is not Ready has the cause in that condition, even if the operator has no step left to take. */
 function progressOf({ status }: EtcdCluster): string {
-  const progressing = findCondition(status?.conditions, "Progressing");
-  return progressing ? ` (${progressing.message})` : "";
+  const ready = findCondition(status?.conditions, "Ready");
+  const telling = ready?.status === "False" ? ready : findCondition(status?.conditions, "Progressing");
+  return telling ? ` (${telling.message})` : "";
 }

@@ -55,7 +55,10 @@ export const recoverFromNoSpace: Scenario = {
       await waitUntil("a write is refused", () => put(client, `k${String(keys++)}`).then(() => undefined, String));
       await untilReason(test, "Ready", "NoSpace");
       const message = condition((await cluster.status()).conditions, "SpaceLow")?.message ?? "";
-      test.check(/80% of its quota of 8Mi.*Delete keys/.test(message), `SpaceLow blames the live keys: ${message}`);
+      test.check(
+        /uses \d+% of its quota of 8Mi.*Delete keys/.test(message),
+        `SpaceLow blames the live keys: ${message}`,
+      );
       await client.kv.deleteRange({ key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
       const { header } = await client.kv.range({ key: Buffer.from("k") });
       await client.kv.compact({ revision: header?.revision, physical: true });

@@ -1277,7 +1277,7 @@ spec:
                 volumeSize:
                   type: string
                   maxLength: 32
-                  description: The size granted to the members' volumes. If the sizes differ, the smallest.
+                  description: The capacity of the members' volumes. If they differ, the smallest. Absent until a PVC is bound.
                 autoGrowSize:
                   type: string
                   maxLength: 4096
@@ -1436,7 +1436,7 @@ spec:
                 leader:
                   type: string
                   maxLength: 4096
-                  description: The pod that is the leader.
+                  description: The pod that is the leader. Empty while the operator sees no quorum.
                 version:
                   type: string
                   maxLength: 4096
@@ -1712,7 +1712,7 @@ spec:
               message: "a takeover is in progress: until it has finished or given back, keep bootstrap.takeOver, keep tls.mode at Optional or Disabled, and do not set recovery"
             - rule: "!(self.metadata.name in ['default', 'kubernetes']) || has(self.status) || (has(self.spec.bootstrap) && has(self.spec.bootstrap.adopt))"
               message: "a new EtcdCluster cannot be named default or kubernetes, because Kubernetes uses these names for its own objects: choose another name, or set spec.bootstrap.adopt to adopt a deleted cluster"
-            - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))
+            - rule: (has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || self.spec.storage.size == oldSelf.spec.storage.size || !has(oldSelf.status) || !has(oldSelf.status.volumeSize) || !isQuantity(oldSelf.status.volumeSize) || !isQuantity(string(self.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize)) || (isQuantity(string(oldSelf.spec.storage.size)) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))) || (has(self.spec.storage.autoGrow) && isQuantity(string(self.spec.storage.autoGrow.limit)) && !quantity(string(self.spec.storage.autoGrow.limit)).isLessThan(quantity(oldSelf.status.volumeSize)))
               message: "storage.size must not be less than the current volume size, because volumes cannot shrink: use status.volumeSize or more, or set storage.renewal to Automatic to replace the volumes"
               fieldPath: .spec.storage.size
             - rule: "!(has(self.spec.storage.renewal) && self.spec.storage.renewal == 'Automatic') || has(self.spec.storage.autoGrow) || !has(oldSelf.status) || !has(oldSelf.status.members) || !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) || !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status.volumeSize) && isQuantity(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(oldSelf.status.volumeSize))) || [quantity(string(self.spec.storage.size)).asApproximateFloat()].all(wanted, oldSelf.status.members.all(m, !has(m.dbSizeInUseBytes) || double(m.dbSizeInUseBytes) * 2.5 < wanted))"

@@ -6,18 +6,13 @@ import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
 import type { Step } from "../../../plan/cluster/step.ts";
 import type { WantedPart } from "../../../resources/wanted-objects.ts";
+import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { FINALIZERS } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/seed-snapshot.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
-import {
-  observedClaim,
-  observedPod,
-  observedStatefulSet,
-  type ClusterObjects,
-  type StoredPod,
-} from "../cluster-objects.ts";
+import { observedPod, observedStatefulSet, type ClusterObjects, type StoredPod } from "../cluster-objects.ts";
 import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { isRestricted } from "../is-restricted.ts";
@@ -27,7 +22,8 @@ import { observeAuth, withAuth, type AuthAnswer } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
-import { claimRenewal, claimTemplateState, renewalSettings } from "./observe-storage.ts";
+import { observeClaims } from "./observe-claims.ts";
+import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
 import { observeTakeOver } from "./observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
@@ -119,7 +115,7 @@ export async function observeCluster(
       ...(trouble !== undefined && { trouble }),
     },
     pods,
-    claims: observedClaims(cluster, objects),
+    claims: await observeClaims(world, cluster, objects),
     members,
     ...(filling && { filling }),
     ...(replacement && { replacement }),
@@ -131,13 +127,6 @@ export async function observeCluster(
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
   return { observation, objects, parts, ...(source && { sourceClients: source.clients }) };
-}
-
-function observedClaims(cluster: EtcdCluster, { claims }: ClusterObjects): Observation["claims"] {
-  return claims.map(({ ordinal, claim }) => ({
-    ...observedClaim(ordinal, claim, cluster),
-    ...claimRenewal(cluster, claim),
-  }));
 }
 
 function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
@@ -201,6 +190,7 @@ function latchedOf(cluster: EtcdCluster, objects: ClusterObjects): Latched {
   const { status } = cluster;
   const autoGrowSize = status?.autoGrowSize ?? adoptedRecord(cluster, objects).autoGrowSize;
   const { clusterID, seed, operation, quorumLostAt, voters, learners, members } = status ?? {};
+  const ready = findCondition(status?.conditions, "Ready");
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
     ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
@@ -209,6 +199,7 @@ function latchedOf(cluster: EtcdCluster, objects: ClusterObjects): Latched {
     ...(voters !== undefined && { voters }),
     ...(learners !== undefined && { learners }),
     ...(members && { members }),
+    ...(ready?.status === "False" && { unreadySinceMs: Date.parse(ready.lastTransitionTime) }),
     ...(autoGrowSize !== undefined && { autoGrowSize }),
   };
 }

@@ -1,7 +1,6 @@
-import { BRIEFLY } from "../../../kube/api-call.ts";
-import { eventKind } from "../../../kube/kinds.ts";
 import type { StoredStatefulSet } from "../cluster-objects.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
+import { objectEvents } from "./object-events.ts";
 
 /**
  * Returns the API server's explanation of why a StatefulSet cannot create its pods, such as a quota, a policy or a
@@ -23,19 +22,8 @@ export async function creationFailure(
   kind: "StatefulSet" | "Job",
   { namespace = "", name, uid }: StoredStatefulSet["metadata"],
 ): Promise<string | undefined> {
-  const selection = { namespace, fieldSelector: `regarding.kind=${kind},regarding.name=${name}` };
-  // What is only told must not hold up what is done.
-  const events = await client.list(eventKind, selection, BRIEFLY).catch(() => undefined);
-  const attempts = (events?.items ?? []).filter(({ regarding, reason = "" }) => {
+  const newest = (await objectEvents(client, namespace, kind, name)).findLast(({ regarding, reason = "" }) => {
     return regarding?.uid === uid && ["FailedCreate", "SuccessfulCreate"].includes(reason);
   });
-  const newest = attempts.toSorted((a, b) => timeOf(a) - timeOf(b)).at(-1);
   return newest?.reason === "FailedCreate" ? newest.note : undefined;
-}
-
-type Event = NonNullable<(typeof eventKind)["objects"]>;
-
-function timeOf({ series, deprecatedLastTimestamp, eventTime, metadata }: Event): number {
-  const time = series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? metadata.creationTimestamp;
-  return time === undefined ? 0 : new Date(time).getTime();
 }

@@ -3,7 +3,7 @@ import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { backUpVolumes } from "./back-up-volumes.ts";
 import { RETRY_MS, act, operation, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, podAt } from "../member-pod.ts";
+import { claimAt, podAt, unboundClaim } from "../member-pod.ts";
 import type { Claim, Filling, Observation } from "../observation.ts";
 
 /** After a failure that may pass, and after one that a person has to do something about. */
@@ -78,8 +78,10 @@ function work(observation: Observation, { uid }: Claim, { job }: Filling): Decis
     }
     case "Terminating":
       return pending(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
-    case "Running":
-      return pending(observation, `the Job ${jobName} is running${job.trouble ? `; ${job.trouble.message}` : ""}`);
+    case "Running": {
+      const facts = [`the Job ${jobName} is running`, job.trouble?.message, unboundClaim(observation, 0)];
+      return pending(observation, facts.filter((fact) => fact !== undefined).join("; "));
+    }
     case "Succeeded": {
       const { result } = job;
       if (result?.ok !== true || result.command !== "restore-fetch")

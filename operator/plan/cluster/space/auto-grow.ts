@@ -9,17 +9,22 @@ const bytesOf = (size: string | undefined): number => quantityValue(size ?? 0) ?
 /** Computes `status.autoGrowSize`, from which the claims and then the quota follow. Undefined if `autoGrow` was never set. */
 export function autoGrowSize(observation: Observation): string | undefined {
   const { cluster, latched } = observation;
-  const smallest = smallestRequest(observation.claims);
+  const smallest = smallestOf(observation.claims, grantedRequest);
   const isUsed = cluster.autoGrowLimit !== undefined || latched.autoGrowSize !== undefined;
   if (!isUsed || smallest === undefined) return latched.autoGrowSize;
   const current = largest([smallest, keptSize(observation)]);
   return cluster.paused ? current : largest([current, nextSize(observation, bytesOf(current))]);
 }
 
-/** The smallest size that the cluster's own claims request. */
-export function smallestRequest(claims: readonly Claim[]): string | undefined {
-  const sizes = claims.flatMap(({ isOurs, terminating, size }) => (isOurs && !terminating && size ? [size] : []));
+/** The smallest of a size among the cluster's own claims. */
+export function smallestOf(claims: readonly Claim[], sizeOf: (claim: Claim) => string | undefined): string | undefined {
+  const sizes = claims.flatMap((claim) => (claim.isOurs && !claim.terminating ? (sizeOf(claim) ?? []) : []));
   return sizes.toSorted((a, b) => bytesOf(a) - bytesOf(b))[0];
+}
+
+/** A claim's request, as far as it was granted. A growth that was only requested can still be taken back. */
+function grantedRequest({ size, capacity = size }: Claim): string | undefined {
+  return bytesOf(capacity) < bytesOf(size) ? capacity : size;
 }
 
 /** Whether the volumes are below `autoGrow.limit`, or the quota has yet to follow their last growth. */
@@ -31,7 +36,8 @@ export function canStillGrow(observation: Observation): boolean {
 /** The text of the event for a growth, or undefined if this status does not start one. */
 export function growthNote(observation: Observation, size: string | undefined): string | undefined {
   const { claims, latched } = observation;
-  if (bytesOf(size) <= bytesOf(largest([smallestRequest(claims), latched.autoGrowSize]))) return undefined;
+  const requested = smallestOf(claims, (claim) => claim.size);
+  if (bytesOf(size) <= bytesOf(largest([requested, latched.autoGrowSize]))) return undefined;
   const needsMemory = sizedVoters(observation).some(
     ({ space }) => space !== undefined && space.indexBytes * GROWTH_FACTOR >= space.indexLimitBytes,
   );

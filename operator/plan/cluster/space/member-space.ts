@@ -39,3 +39,8 @@ export function sizeText(bytes: number): string {
   const mebibytes = Math.ceil(bytes / MEBIBYTE);
   return mebibytes % 1024 === 0 ? `${String(mebibytes / 1024)}Gi` : `${String(mebibytes)}Mi`;
 }
+
+/** Formats a share as a whole percentage, so that a message does not change with every write. */
+export function percentText(share: number): string {
+  return `${String(Math.floor(100 * share))}%`;
+}

@@ -2,7 +2,7 @@ import type { ClusterReason } from "../../../types/condition-reason.ts";
 import { isTrue, type Condition, type ConditionUpdate } from "../../../types/condition.ts";
 import type { Observation } from "../observation.ts";
 import { canStillGrow } from "./auto-grow.ts";
-import { LOW_SPACE_SHARE, shareInUse, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
+import { LOW_SPACE_SHARE, percentText, shareInUse, sizedVoters, sizeText, type SizedVoter } from "./member-space.ts";
 
 /** Once True, the condition stays so down to this share, so that it does not flap. */
 const RELIEF_SHARE = 0.75;
@@ -21,7 +21,7 @@ export function spaceCondition(observation: Observation, before: readonly Condit
   const quota = `its quota of ${sizeText(fullest.dbSizeQuota)}`;
   if (shareInUse(fullest) < (isTrue(before, type) ? RELIEF_SHARE : LOW_SPACE_SHARE))
     return [{ type, status: "False", reason: "EnoughSpace", message: `the database uses less than 80% of ${quota}` }];
-  const state = `the database has reached 80% of ${quota}`;
+  const state = `the database uses ${percentText(shareInUse(fullest))} of ${quota}`;
   const history = historyAdvice(observation, fullest);
   const canGrow = canStillGrow(observation);
   if (canGrow && !observation.cluster.paused && shareInUse(fullest) < OVERDUE_SHARE) {

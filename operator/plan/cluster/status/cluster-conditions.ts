@@ -3,7 +3,7 @@ import type { ConditionUpdate } from "../../../types/condition.ts";
 import type { ClusterConditionType } from "../../../types/etcd-cluster.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, servingBehindLogin } from "../login-required.ts";
-import { complaint, isHealthy, leaderOf } from "../member-pod.ts";
+import { complaint, isHealthy, leaderOf, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation, Process } from "../observation.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
@@ -11,6 +11,7 @@ import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
 import { sourceComplaint } from "../takeover/source-members.ts";
+import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
 
@@ -29,6 +30,7 @@ export const STALLED: ReadonlySet<ClusterReason> = new Set([
   "RolloutStalled",
   "RolloutBlocked",
   "RenewalBlocked",
+  "ExpansionStalled",
   "MembershipBlocked",
   "ForeignVolume",
   "ForeignMember",
@@ -44,6 +46,7 @@ export const WRONG: ReadonlySet<ClusterReason> = new Set([
   "RestoreFailed",
   "RolloutStalled",
   "RenewalBlocked",
+  "ExpansionStalled",
   "ForeignVolume",
   "ForeignMember",
   "RemovedMember",
@@ -112,8 +115,8 @@ function progressing(observation: Observation, { step, reason, message }: Decisi
   }
   // An object that is applied on the way says nothing about the course that the cluster is on.
   const isWaiting = ["Wait", "ApplyObject", "Defragment", "DisarmNoSpace"].includes(step.kind);
-  const isAtRest =
-    step.kind === "None" || AT_REST.has(reason) || (STALLED.has(reason) && isWaiting) || reason === "MemberUnhealthy";
+  const isIdle = step.kind === "None" && reason !== "ExpandingVolumes";
+  const isAtRest = isIdle || AT_REST.has(reason) || (STALLED.has(reason) && isWaiting) || reason === "MemberUnhealthy";
   return { type: "Progressing", status: isAtRest ? "False" : "True", reason, message };
 }
 
@@ -126,15 +129,18 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   if (isAwake && quorum.status === "False") return { ...quorum, type, status: "True" };
   const closed = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
-  if (isAwake && sick.length > 0) {
-    const complaints = sick.map((voter) =>
+  const complaints = new Set([
+    ...(isAwake ? sick : []).map((voter) =>
       voter.ordinal === undefined ? sourceComplaint(voter) : complaint(observation, voter.ordinal),
-    );
-    return { type, status: "True", reason: "MemberUnhealthy", message: complaints.join("; ") };
-  }
+    ),
+    ...failingPods(observation).map((ordinal) => complaint(observation, ordinal)),
+  ]);
+  if (complaints.size > 0)
+    return { type, status: "True", reason: "MemberUnhealthy", message: [...complaints].join("; ") };
   const refusal = refused(observation, reason);
   if (refusal) return { type, status: "True", ...refusal };
-  return { type, status: "False", reason: "AllMembersHealthy", message: "all members are healthy" };
+  const healthy = isAwake ? "all members are healthy" : "no pod reports a failure";
+  return { type, status: "False", reason: "AllMembersHealthy", message: healthy };
 }
 
 function refused(
@@ -165,10 +171,9 @@ function quorumHealthy(observation: Observation): Update {
 function quorumText(observation: Observation): string {
   const all = voters(observation);
   if (all.length > 0) return `${String(healthyVoters(observation).length)} of ${String(all.length)} voters are healthy`;
-  const silent = observation.pods
-    .filter(({ process }) => process.kind !== "Running")
-    .map(({ ordinal }) => complaint(observation, ordinal));
-  return ["the operator cannot reach a member that has a quorum", ...silent].join("; ");
+  const silent = observation.pods.filter(({ process }) => process.kind !== "Running").map(({ ordinal }) => ordinal);
+  const complaints = [...silent, ...ordinalsWithoutPod(observation)].map((ordinal) => complaint(observation, ordinal));
+  return ["the operator cannot reach a member that has a quorum", ...complaints].join("; ");
 }
 
 const ASLEEP = "spec.replicas is 0: no pods are running, and the data is kept";

@@ -55,13 +55,11 @@ function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterSta
   return note === undefined ? [] : [["VolumesGrowing", note]];
 }
 
-function memberEvents(
-  { members: before = [], operation }: EtcdClusterStatus,
-  now: readonly MemberStatus[],
-): readonly Told[] {
+function memberEvents(status: EtcdClusterStatus, now: readonly MemberStatus[]): readonly Told[] {
+  const { members: before = [], operation } = status;
   const joined = now.flatMap((row): readonly Told[] => {
     const earlier = before.find(({ name }) => name === row.name);
-    if (!votes(row) || (earlier?.id === row.id && earlier && votes(earlier))) return [];
+    if (!votes(row) || !isNewVoter(status, row, earlier)) return [];
     const votesNow = `${row.name}: member ${row.id ?? ""} became a voter`;
     if (earlier?.id !== undefined && earlier.id !== row.id && votes(earlier))
       return [["MemberReplaced", `${votesNow}, replacing ${earlier.id}`]];
@@ -73,10 +71,24 @@ function memberEvents(
   });
   const left = before.flatMap((row): readonly Told[] => {
     if (row.id === undefined || now.some(({ id }) => id === row.id)) return [];
+    // Without a quorum, a row may show the ID on the volume of a member that was removed long ago.
+    if (row.role === undefined && (operation?.phase !== "RemoveMember" || operation.target !== row.name)) return [];
     const successor = now.find(({ name }) => name === row.name);
     return successor?.id === undefined ? [["MemberRemoved", `${row.name}: member ${row.id} was removed`]] : [];
   });
   return [...joined, ...left];
+}
+
+/**
+ * Whether the previous status shows that a voter did not vote then. Rows have no role while there is no quorum, and
+ * hibernation removes them, so a missing role proves nothing.
+ */
+function isNewVoter(before: EtcdClusterStatus, { id }: MemberStatus, earlier: MemberStatus | undefined): boolean {
+  const { operation, seed, voters, members = [] } = before;
+  if (earlier?.role !== undefined) return earlier.id !== id || !votes(earlier);
+  const hadMemberList = members.some(({ role }) => role !== undefined);
+  const isPromoted = operation?.memberID === id && ["Promote", "FinishReplace"].includes(operation?.phase ?? "");
+  return hadMemberList || isPromoted || (seed !== undefined && voters === undefined);
 }
 
 function votes({ id, role }: MemberStatus): boolean {
@@ -122,6 +134,7 @@ const TROUBLES = [
   "RestoreFailed",
   "RolloutStalled",
   "RenewalBlocked",
+  "ExpansionStalled",
   "ForeignVolume",
   "ForeignMember",
   "ClusterIDMismatch",
@@ -129,6 +142,9 @@ const TROUBLES = [
   "MemberUnhealthy",
   "FinalBackupFailed",
 ] as const satisfies readonly EventReason[];
+
+/** The reasons that a cluster has only when no pod is outdated. */
+const AFTER_ROLLOUT: readonly Decision["reason"][] = ["AsWanted", "ExpandingVolumes", "ExpansionStalled"];
 
 function decisionEvents(
   { reason, message, operation }: Decision,
@@ -140,7 +156,7 @@ function decisionEvents(
   if (beginning) told.push([beginning, message]);
   const trouble = TROUBLES.find((each) => each === reason);
   if (trouble && isNewReason(trouble, before, now)) told.push([trouble, message]);
-  if (before.operation?.type === "Rollout" && operation === undefined && reason === "AsWanted")
+  if (before.operation?.type === "Rollout" && operation === undefined && AFTER_ROLLOUT.includes(reason))
     told.push(["RolloutCompleted", "all pods run the current pod template"]);
   return told;
 }

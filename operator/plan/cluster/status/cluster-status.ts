@@ -13,7 +13,7 @@ import { memberTable, withOldNumbers } from "./member-table.ts";
 import type { ObservedTls, Observation } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { voters } from "../quorum.ts";
-import { autoGrowSize, smallestRequest } from "../space/auto-grow.ts";
+import { autoGrowSize, smallestOf } from "../space/auto-grow.ts";
 import { spaceCondition } from "../space/space-condition.ts";
 import { quorumLostAt } from "../lifecycle/recovery-possible.ts";
 
@@ -37,7 +37,7 @@ export function clusterStatus(
 ): EtcdClusterStatus {
   const { pods, members, cluster: wanted } = observation;
   const { status: before = {}, metadata } = cluster;
-  const { operation: _before, quorumLostAt: _lost, auth: authBefore, ...kept } = before;
+  const { operation: _before, quorumLostAt: _lost, volumeSize: _size, auth: authBefore, ...kept } = before;
   const isAuthOn = wanted.auth && (wanted.auth.isOn ?? authBefore?.enabled);
   const leader = leaderOf(observation);
   const fresh = memberTable(observation, before.members);
@@ -46,7 +46,7 @@ export function clusterStatus(
   const [version] = ascending(versions.map((each) => each.version).filter((each) => each !== ""));
   const [etcdVersion] = ascending(versions.map((each) => each.etcdVersion));
   const storageVersion = ascending(versions.flatMap((each) => each.storageVersion ?? [])).at(-1);
-  const volumeSize = smallestRequest(observation.claims);
+  const volumeSize = smallestOf(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation, decision);
   return {
@@ -59,6 +59,8 @@ export function clusterStatus(
     ...(members && {
       voters: voters(observation).length,
       learners: members.filter(({ isLearner }) => isLearner).length,
+    }),
+    ...((members !== undefined || before.leader !== undefined) && {
       leader: leader?.ordinal === undefined ? "" : podName(metadata.name, leader.ordinal),
     }),
     ...(before.takeOver &&

@@ -44,9 +44,15 @@ function lieOf({ objects, members }: Simulation, { metadata, spec, status }: Etc
   const serves = [...members.rafts].some(([life, raft]) => life.startsWith(metadata.uid) && raft.isQuorate);
   if (isTrue(conditions, "Available") !== serves) return `Available, while the members ${serves ? "" : "do not "}serve`;
   const saysDone = findCondition(conditions, "Progressing")?.reason === "AsWanted";
-  const wanted = quantityValue(spec.storage.size) ?? 0;
-  const small = objects.list("claims").filter((claim) => claimOf(claim, metadata.name) < wanted);
-  if (saysDone && small.length > 0) return `AsWanted, while ${String(small.length)} volumes are too small`;
+  const claims = objects.list("claims").filter(({ metadata: { labels, deletionTimestamp } }) => {
+    return labels?.[LABELS.clusterUid] === metadata.uid && deletionTimestamp === undefined;
+  });
+  const smallest = Math.min(...claims.map((claim) => quantityValue(claim.status?.capacity?.storage) ?? Infinity));
+  if ((quantityValue(status.volumeSize) ?? Infinity) !== smallest) return `volumeSize ${status.volumeSize}`;
+  if (saysDone && smallest < quantityValue(spec.storage.size)) return "AsWanted, while a volume is too small";
+  if (status.leader && !serves) return `the leader ${status.leader}, while the members do not serve`;
+  const hidden = hiddenTrouble(conditions, pods, claims);
+  if (hidden !== undefined) return hidden;
   const lacks = [`${metadata.name}-client`, `${metadata.name}-peers`].find((name) => !objects.find("services", name));
   return saysDone && lacks !== undefined ? `AsWanted without Service ${lacks}` : undefined;
 }
@@ -55,9 +61,13 @@ function isReady(pod: StoredObject): boolean {
   return isTrue((pod["status"] as { readonly conditions?: never } | undefined)?.conditions, "Ready");
 }
 
-/** What the claim asks for; infinitely much if it is not the cluster's. */
-function claimOf({ metadata: { labels }, spec }: StoredObject, cluster: string): number {
-  if (labels?.[LABELS.cluster] !== cluster) return Infinity;
-  const { resources } = spec as { readonly resources: { readonly requests: { readonly storage: string } } };
-  return quantityValue(resources.requests.storage) ?? 0;
+/** A pod that cannot run makes the cluster Degraded, and some condition names a pending claim that a pod waits for. */
+function hiddenTrouble(conditions, pods, claims): string | undefined {
+  const failing = pods.find(({ status }) => status?.containerStatuses?.[0].state.waiting);
+  if (failing && !isTrue(conditions, "Degraded")) return `not Degraded, while ${failing.metadata.name} cannot run`;
+  const pending = claims.filter(({ metadata, status }) => {
+    return status?.phase === "Pending" && pods.some((pod) => `data-${pod.metadata.name}` === metadata.name);
+  });
+  const isNamed = pending.some(({ metadata }) => conditions.some(({ message }) => message.includes(metadata.name)));
+  return pending.length > 0 && !isNamed ? `no condition names ${pending[0].metadata.name}` : undefined;
 }

@@ -1,5 +1,6 @@
 import { releaseOf } from "../../../../operator/resources/etcd-release.ts";
 import { LABELS, ordinalOfPod, podName } from "../../../../operator/types/names.ts";
+import { quantityValue } from "../../../../operator/types/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { flagOf, SimulatedJobs } from "./simulated-jobs.ts";
@@ -32,6 +33,10 @@ const PLAIN: Looks = { network: "10.0", podFiller: "" };
 export const BAD_IMAGE = "missing";
 /** A StorageClass whose claims are never bound. */
 export const BAD_CLASS = "missing";
+/** A StorageClass that accepts every expansion and performs none. */
+export const RIGID_CLASS = "rigid";
+/** Images whose process exits at once. */
+export const CRASHING_IMAGE = "crashing";
 
 /**
  * What happens around the operator of its own accord, one thing at a time: the StatefulSet controller, the kubelets, the
@@ -43,6 +48,8 @@ export class Nature {
   everPods = 0;
   /** UIDs of the claims on which no process starts. */
   readonly crashing = new Set<string>();
+  /** The provider rounds each new volume up to this size. */
+  smallestVolume = "0";
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -64,6 +71,7 @@ export class Nature {
       this.#pods((pod) => this.#goOrReady(pod)) ??
       this.#protectClaims() ??
       this.#releaseClaims() ??
+      this.#expandClaims() ??
       this.#sets() ??
       this.#pods((pod) => this.#comeUp(pod)) ??
       this.jobs.step()
@@ -102,8 +110,40 @@ export class Nature {
     for (const { metadata } of this.#objects.list("claims")) {
       if (metadata.finalizers?.includes(IN_USE) === true || isGoing(metadata)) continue;
       this.#objects.patch("claims", metadata.name, { metadata: { finalizers: [IN_USE] } });
-      this.#members.disks.set(metadata.uid, { claimUid: metadata.uid });
+      this.#provision(metadata.name);
       return `${metadata.name} has a volume`;
+    }
+    return undefined;
+  }
+
+  #provision(name: string): void {
+    const { metadata, spec } = this.#objects.get("claims", name);
+    this.#members.disks.set(metadata.uid, { claimUid: metadata.uid });
+    if (spec.storageClassName === BAD_CLASS) {
+      this.#objects.setStatus("claims", name, { phase: "Pending" });
+      this.warn(name, "ProvisioningFailed", `storageclass.storage.k8s.io "${BAD_CLASS}" not found`);
+      return;
+    }
+    const { storage: asked } = spec.resources.requests;
+    const storage = quantityValue(asked) < quantityValue(this.smallestVolume) ? this.smallestVolume : asked;
+    this.#objects.setStatus("claims", name, { phase: "Bound", capacity: { storage } });
+  }
+
+  /** Records a warning about a claim, as its provider does. */
+  warn(name: string, reason: string, note: string): void {
+    const { uid } = this.#objects.get("claims", name).metadata;
+    const regarding = { kind: "PersistentVolumeClaim", name, uid };
+    const metadata = { name: `${uid}.${reason}` };
+    this.#objects.create("events", { kind: "Event", metadata, type: "Warning", reason, note, regarding });
+  }
+
+  #expandClaims(): string | undefined {
+    for (const { metadata, spec, status } of this.#objects.list("claims")) {
+      const { storage } = spec.resources.requests;
+      const isSmall = status?.capacity && quantityValue(status.capacity.storage) < quantityValue(storage);
+      if (!isSmall || spec.storageClassName === RIGID_CLASS) continue;
+      this.#objects.setStatus("claims", metadata.name, { capacity: { storage } });
+      return `${metadata.name} is expanded`;
     }
     return undefined;
   }
@@ -183,8 +223,8 @@ export class Nature {
         finalizers: [IN_USE],
       };
       const claim = { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: meta };
-      const { uid } = this.#objects.create("claims", { ...claim, spec: volumeClaimTemplates[0].spec }).metadata;
-      this.#members.disks.set(uid, { claimUid: uid });
+      this.#objects.create("claims", { ...claim, spec: volumeClaimTemplates[0].spec });
+      this.#provision(meta.name);
     }
     const owner = controllerReference(set);
     const annotations = { ...template.metadata.annotations, filler: this.#looks.podFiller };
@@ -203,12 +243,18 @@ export class Nature {
     const disk = this.#members.disks.get(claim.metadata.uid);
     const cluster = labels?.[LABELS.cluster] ?? "";
     const clusterUid = flagOf(containers[0]?.command, "cluster-uid");
-    if (!disk || claim.spec.storageClassName === BAD_CLASS || this.crashing.has(claim.metadata.uid)) return undefined;
+    if (!disk || claim.status?.phase === "Pending") return undefined;
+    if (this.crashing.has(claim.metadata.uid) || containers[0]?.image.includes(CRASHING_IMAGE)) return this.#crash(pod);
     const release = releaseOf({ spec: { containers } });
     const ip = `${this.#looks.network}.${String(Math.floor(++this.#addresses / 250))}.${String((this.#addresses % 250) + 1)}`;
     const quotaBytes = Number(flagOf(containers[0]?.command, "quota-backend-bytes"));
     this.#members.processes.set(ip, { podUid: uid, podName: name, ip, cluster, clusterUid, disk, release, quotaBytes });
-    this.#objects.setStatus("pods", name, { phase: "Running", podIP: ip, conditions: [this.#ready(false)] });
+    this.#objects.setStatus("pods", name, {
+      phase: "Running",
+      podIP: ip,
+      conditions: [this.#ready(false)],
+      containerStatuses: null,
+    });
     return `${name} is up`;
   }
 
@@ -218,6 +264,14 @@ export class Nature {
     const containerStatuses = [{ name: "member", state: { waiting } }];
     this.#objects.setStatus("pods", name, { phase: "Pending", conditions: [this.#ready(false)], containerStatuses });
     return `${name} has no image`;
+  }
+
+  #crash({ metadata: { name }, ...pod }: StoredObject): string | undefined {
+    if (pod["status"] !== undefined) return undefined;
+    const lastState = { terminated: { exitCode: 1, message: "cannot open the data directory" } };
+    const containerStatuses = [{ name: "member", state: { waiting: { reason: "CrashLoopBackOff" } }, lastState }];
+    this.#objects.setStatus("pods", name, { phase: "Running", conditions: [this.#ready(false)], containerStatuses });
+    return `${name} crashes`;
   }
 
   #ready(isReady: boolean): object {

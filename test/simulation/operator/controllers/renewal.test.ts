@@ -139,14 +139,16 @@ describe("renewal", () => {
       simulation.objects.setStatus("claims", metadata.name, { capacity: { storage: "10Gi" } });
     await simulation.lives({ server: { snapshotCount: 500 } });
     simulation.members.space.store(3000 * MEBIBYTE);
-    // The API server gives a new claim this phase.
-    const create = simulation.objects.create.bind(simulation.objects);
-    simulation.objects.create = (kind, object) => {
-      const created = create(kind, object);
-      if (kind === "claims") simulation.objects.setStatus(kind, created.metadata.name, { phase: "Pending" });
-      return created;
-    };
+    simulation.nature.smallestVolume = "10Gi";
+    // The operator first sees the new claim while it is pending.
+    const setStatus = (status) => simulation.objects.setStatus("claims", "data-x-3", status);
+    when(
+      () => claims().length === 4,
+      () => setStatus({ phase: "Pending", capacity: null }),
+    );
     await simulation.lives({ replicas: 4 });
+    setStatus({ phase: "Bound", capacity: { storage: "10Gi" } });
+    await untilWell();
     requestRenewal(1);
     await simulation.lives();
     expect([quotas(), ready().reason]).toEqual([[5120, 5120, 5120, 5120], "RenewalBlocked"]);
@@ -244,6 +246,9 @@ describe("renewal", () => {
     await simulation.lives({ storage: { ...FAST, storageClassName: BAD_CLASS } });
     await simulation.after(0.01);
     expect([raft().voters.length, ready().reason]).toEqual([2, "RenewalBlocked"]);
+    expect(ready().message).toMatch(
+      /PVC data-x-1 of StorageClass missing is Pending \(ProvisioningFailed: .* not found/,
+    );
     setStorage(storage);
     await untilWell();
     expect([classes().includes(BAD_CLASS), renewed()]).toEqual([false, 1]);

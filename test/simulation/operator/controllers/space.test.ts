@@ -4,7 +4,7 @@ import { findCondition } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator-objects.ts";
-import { BAD_IMAGE } from "./nature.ts";
+import { BAD_IMAGE, RIGID_CLASS } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster, isWell } from "./situations.ts";
 
@@ -140,9 +140,15 @@ describe("the SpaceLow condition", () => {
     }
     expect(seen).toEqual(["False", "True", "True", "True", "False"]);
     expect(notes("ActionNeeded")).toEqual([
-      expect.stringMatching(/80% of its quota of 512Mi.*rejects writes.*autoGrow/),
+      expect.stringMatching(/uses 80% of its quota of 512Mi.*rejects writes.*autoGrow/),
     ]);
     expect(notes("ActionNeeded")[0]).not.toContain("autoCompaction");
+  });
+
+  test("it has the real figure", async () => {
+    await healthyCluster(simulation, SPEC);
+    await holds(3.155 * QUOTA);
+    expect(condition("SpaceLow")?.message).toContain("uses 315% of its quota of 512Mi");
   });
 
   test("it names autoCompaction if history is the cause", async () => {
@@ -177,8 +183,7 @@ describe("autoGrow", () => {
   });
 
   test("the quota waits until every volume has its new capacity", async () => {
-    await healthyCluster(simulation, GROWING);
-    for (const ordinal of [0, 1, 2]) grant(ordinal, "1Gi");
+    await healthyCluster(simulation, { ...GROWING, storage: { ...GROWING.storage, storageClassName: RIGID_CLASS } });
     await holds(420 * MEBIBYTE);
     for (const ordinal of [0, 1]) grant(ordinal, "1536Mi");
     await holds(440 * MEBIBYTE);

@@ -14,6 +14,19 @@ test.each([
   expect(growth?.spec.resources.requests.storage).toBe(grown);
 });
 
+test.each([
+  ["1Gi", "10Gi", "2Gi", undefined],
+  ["20Ti", "1Gi", "2Gi", "2Gi"],
+  ["20Ti", "1Gi", "1Gi", undefined],
+  ["2Gi", "1Gi", "2Gi", undefined],
+])("a claim that requests %s and has %s, in a cluster of %s, gets the request %s", (request, storage, size, next) => {
+  const growth = claimGrowth(etcdCluster({ storage: { size } }), {
+    ...claimOf(request),
+    status: { capacity: { storage } },
+  });
+  expect(growth?.spec.resources.requests.storage).toBe(next);
+});
+
 test("a claim that does not say its size is left alone", () => {
   expect(claimGrowth(etcdCluster(), {})).toBeUndefined();
 });

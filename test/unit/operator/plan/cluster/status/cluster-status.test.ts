@@ -258,7 +258,7 @@ describe("the status of a cluster", () => {
       seed: { podUid: "u0", grantedAt: "2026-01-01T00:00:00Z", started: true },
     };
     const status = statusOf(observed({ ...lost, members: undefined }), AT_REST, before);
-    expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: before.seed, voters: 3, leader: "example-0" });
+    expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: before.seed, voters: 3, leader: "" });
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
 

@@ -1,0 +1,19 @@
+import { claimAt, ordinalsWithoutPod } from "../member-pod.ts";
+import type { Observation, Pod } from "../observation.ts";
+
+/** How long a pod may wait for a node or a volume. An autoscaler or a provisioner often needs a few minutes. */
+const PLACEMENT_LIMIT_MS = 300_000;
+
+/** The ordinals whose pods cannot be created or cannot run, whether or not they have a member yet. */
+export function failingPods(observation: Observation): readonly number[] {
+  const refused = observation.statefulSet?.trouble === undefined ? [] : ordinalsWithoutPod(observation);
+  return [...observation.pods.filter((pod) => isFailing(observation, pod)).map(({ ordinal }) => ordinal), ...refused];
+}
+
+function isFailing(observation: Observation, pod: Pod): boolean {
+  if (pod.terminating || pod.ready || pod.isFormer === true || pod.process.kind !== "Unreachable") return false;
+  if (pod.isUnscheduled === true || claimAt(observation, pod.ordinal)?.unbound)
+    return observation.nowMs - pod.sinceMs >= PLACEMENT_LIMIT_MS;
+  // Between two crashes the container runs, and the kubelet reports no trouble.
+  return pod.trouble !== undefined || pod.hasCrashed === true;
+}

@@ -1,0 +1,32 @@
+import { claimName } from "../../../types/names.ts";
+import type { Decision } from "../decision.ts";
+import type { Observation } from "../observation.ts";
+import type { Expansion } from "./claim-state.ts";
+
+/** How long an expansion may show no progress before it is reported as stalled. */
+const STALLED_AFTER_MS = 300_000;
+
+/**
+ * Reports the volumes that are smaller than the spec asks for. Only the storage provider can finish an expansion, and it
+ * may never do so. The decision therefore has no step, and does not hold up defragmentation.
+ */
+export function awaitExpansion(observation: Observation): Decision | undefined {
+  const unfinished = observation.claims.flatMap(({ ordinal, isOurs, terminating, capacity = "", expansion }) => {
+    return expansion && isOurs && !terminating ? [{ ordinal, capacity, expansion }] : [];
+  });
+  if (unfinished.length === 0) return undefined;
+  const states = unfinished.map(({ ordinal, capacity, expansion: { wantedSize, report } }) => {
+    const state = `PVC ${claimName(observation.cluster.name, ordinal)} has ${capacity} of ${wantedSize}`;
+    return report === undefined ? state : `${state} (${report})`;
+  });
+  const step = { kind: "None" } as const;
+  return unfinished.some(({ expansion }) => isStalled(observation, expansion))
+    ? { step, reason: "ExpansionStalled", message: `the volume expansion has stalled: ${states.join("; ")}` }
+    : { step, reason: "ExpandingVolumes", message: `waiting for the volumes to expand: ${states.join("; ")}` };
+}
+
+/** A claim does not record when its request changed, but the cluster has not been Ready since then. */
+function isStalled({ nowMs, latched }: Observation, { stage, sinceMs = 0 }: Expansion): boolean {
+  if (stage === "Unrequested") return false;
+  return stage === "Failed" || nowMs - Math.max(sinceMs, latched.unreadySinceMs ?? nowMs) >= STALLED_AFTER_MS;
+}

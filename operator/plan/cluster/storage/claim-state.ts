@@ -1,0 +1,24 @@
+/** A claim that has no volume. */
+export interface UnboundClaim {
+  /** Pending or Lost. */
+  readonly phase: string;
+  readonly className?: string;
+  /** What the claim's events say about it. */
+  readonly report?: string;
+}
+
+/** The state of a bound claim whose volume is smaller than the spec asks for. */
+export interface Expansion {
+  readonly wantedSize: string;
+  /**
+   * - Unrequested: the claim does not request more than it has.
+   * - Requested: the storage provider has yet to expand the volume.
+   * - FileSystemPending: the volume has grown, and the node has yet to grow its file system.
+   * - Failed: the claim's status reports an error.
+   */
+  readonly stage: "Unrequested" | "Requested" | "FileSystemPending" | "Failed";
+  /** When the claim's resize conditions last changed. */
+  readonly sinceMs?: number;
+  /** What the claim's conditions and events say about it. */
+  readonly report?: string;
+}
