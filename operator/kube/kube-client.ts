@@ -121,6 +121,13 @@ export class KubeClient {
     return (await this.#caller.call({ verb: "create", kind, place, body: typed(kind, object), ...limits })) as T;
   }
 
+  /** Sends an object through validation and admission, as `create` does, and stores nothing. */
+  async dryRunCreate(kind: ResourceKind, object: WantedObject, limits: CallLimits = {}): Promise<void> {
+    const place = { namespace: namedPlace(object).namespace };
+    const query = { dryRun: "All" };
+    await this.#caller.call({ verb: "create", kind, place, query, body: typed(kind, object), ...limits });
+  }
+
   /** Puts an object in place of the one with its resource version; `Conflict` if that has changed meanwhile. */
   async update<T extends KubeObject>(kind: ResourceKind<T>, object: WantedObject, limits: CallLimits = {}): Promise<T> {
     const place = namedPlace(object);

@@ -19,6 +19,8 @@ import { repair } from "./cluster/membership/repair.ts";
 import { replaceData } from "./cluster/lifecycle/replace-data.ts";
 import { grow, shrink } from "./cluster/membership/replicas.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
+import { blockRestart } from "./cluster/lifecycle/template-fit.ts";
+import { podAt } from "./cluster/member-pod.ts";
 import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-members.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
 import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
@@ -51,9 +53,15 @@ function course(observation: Observation): Decision {
   return (
     adoptPods(observation) ??
     takeOver(observation) ??
-    replaceData(observation, life) ??
+    unlessSeedRefused(observation, replaceData(observation, life)) ??
     recover(observation, life(observation))
   );
+}
+
+/** A restore in place stops every pod, so it does not begin while the API server would refuse the first new one. */
+function unlessSeedRefused(observation: Observation, decision: Decision | undefined): Decision | undefined {
+  const refusal = decision?.step.kind === "BeginReplacement" ? podAt(observation, 0)?.replacementRefusal : undefined;
+  return refusal === undefined ? decision : blockRestart(observation, refusal);
 }
 
 /** The rules of the ordinary lifecycle, from adoption or bootstrap onward. */

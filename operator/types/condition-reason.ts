@@ -43,7 +43,7 @@ export const CLUSTER_REASONS = {
   ExpansionStalled: "the expansion of a volume has failed, or has made no progress for five minutes",
   RolloutInProgress: "outdated pods are being restarted one at a time",
   UpgradeWaiting: "the operator was upgraded, and is restarting another cluster first",
-  RolloutBlocked: "a restart has to wait, because it would lose the quorum or a disk",
+  RolloutBlocked: "a restart has to wait, because it would lose the quorum or a disk, or would stop the writes",
   RolloutStalled: "a restarted pod has not become healthy, so no other pod is restarted",
   Hibernating: "the cluster is being scaled to 0",
   Hibernated: "the cluster is scaled to 0, and its data is kept",

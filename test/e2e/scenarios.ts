@@ -40,7 +40,7 @@ import { importEtcd, importOverAutoTls, importOverTls } from "./scenarios/import
 import { rehearseRestores } from "./scenarios/rehearse-restores.ts";
 import { takeovers } from "./scenarios/take-over-etcd.ts";
 import { recoverBesideACrash } from "./scenarios/recover-beside-a-crash.ts";
-import { unexpandedVolume } from "./scenarios/refuse-early.ts";
+import { refusedRestart, unexpandedVolume } from "./scenarios/refuse-early.ts";
 import { refusedSize } from "./scenarios/refused-size.ts";
 import { renewVolumes, revertRenewal } from "./scenarios/renew-volumes.ts";
 import { restoreInPlace } from "./scenarios/restore-in-place.ts";
@@ -88,6 +88,7 @@ export const ALL: readonly Scenario[] = [
   pause,
   refusedSize,
   unexpandedVolume,
+  refusedRestart,
   foreignObjects,
   followRunbooks,
   noSpace,

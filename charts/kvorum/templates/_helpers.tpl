@@ -96,9 +96,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   resources: [pods/eviction]
   verbs: [create]
 # A pod that cannot start is deleted when its disruption budget refuses the eviction.
+# create is used only for a dry run of the new pod before a restart.
 - apiGroups: [""]
   resources: [pods]
-  verbs: [patch, delete]
+  verbs: [create, patch, delete]
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, create, patch, delete]

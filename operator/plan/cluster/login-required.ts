@@ -3,6 +3,7 @@ import type { Decision } from "./decision.ts";
 import { complaint } from "./member-pod.ts";
 import type { Observation } from "./observation.ts";
 import { survivesRestart } from "./lifecycle/restart-outdated.ts";
+import { blockRestart } from "./lifecycle/template-fit.ts";
 
 /** What the operator cannot do, and what a person can. */
 const WITHOUT_LOGIN =
@@ -25,6 +26,7 @@ export function restartForLogin(observation: Observation): Decision | undefined 
   if (!doServe || servingBehindLogin(observation).length === 0) return undefined;
   const pod = pods.find((each) => !each.upToDate && survivesRestart(observation, each));
   if (!pod) return undefined;
+  if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
   const message = `restarting ${pod.name} with TLS: authentication is enabled, and the operator needs a certificate to log in`;
   const rolling = { ...operation(observation, "Rollout", pod.name), podUid: pod.uid };
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);

@@ -4,6 +4,7 @@ import type { ObjectKind } from "./object-kind.ts";
 import type { ClusterObject, Observation } from "./observation.ts";
 import { isBackingOff, refusalKey, refusalText } from "./refusal-backoff.ts";
 import type { ApplyObject } from "./step.ts";
+import { isTemplateHeld } from "./lifecycle/template-fit.ts";
 import { upgradeAfter } from "./lifecycle/upgrade-turn.ts";
 
 /** Adds the finalizer before any object is created, so that the operator never misses the cluster's deletion. */
@@ -42,7 +43,7 @@ export function objectsFirst(observation: Observation, course: Decision): Decisi
 
 function isDue(observation: Observation, object: ClusterObject): boolean {
   if (object.state === "AsWanted" || isBackingOff(observation, stepFor(object))) return false;
-  return object.kind !== "StatefulSet" || upgradeAfter(observation) === undefined;
+  return object.kind !== "StatefulSet" || (upgradeAfter(observation) === undefined && !isTemplateHeld(observation));
 }
 
 /** Whether the status must report that this object is being applied. A refused object is reported as a refusal. */

@@ -243,12 +243,23 @@ export interface StatefulSet {
   readonly isFormer?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
+  /** The quota in its pod template. */
+  readonly quotaBytes?: number;
+  /** The limits in the pod template that the spec asks for, if that is another one. */
+  readonly wantedLimits?: MemberLimits;
   /** Whether it is being deleted without its pods. */
   readonly isOrphaning?: boolean;
   /** The first ordinal beyond `replicas` whose pod could not start because it has no certificate. */
   readonly firstUncertified?: number;
   /** The API server's explanation of why the StatefulSet controller cannot create a missing pod. */
   readonly trouble?: string;
+}
+
+/** The settings of a pod template that limit a member's data. */
+export interface MemberLimits {
+  readonly quotaBytes?: number;
+  /** The container's memory limit, if it is lower than in the StatefulSet's current template. */
+  readonly lowerMemoryBytes?: number;
 }
 
 /** A pod of the StatefulSet. */
@@ -272,6 +283,8 @@ export interface Pod {
   readonly withdrawnMs?: number;
   /** The kubelet's explanation of why the container is not running. Undefined while it runs. */
   readonly trouble?: string;
+  /** Why the API server would refuse the pod that replaces this one. Checked only while a restart may be next. */
+  readonly replacementRefusal?: string;
   /** Whether no node has been found for the pod. */
   readonly isUnscheduled?: boolean;
   /** Whether its container has exited with an error before. */
@@ -352,6 +365,8 @@ export interface Claim {
   readonly capacity?: string;
   readonly unbound?: UnboundClaim;
   readonly expansion?: Expansion;
+  /** Why the API server would refuse the claim that replaces this one. Checked only while its renewal may be next. */
+  readonly replacementRefusal?: string;
   /** Why the volume has to be replaced, in words. */
   readonly renewalCause?: string;
   /** Whether the claim was made for an earlier `spec.storage`, so that no new member should start on it. */

@@ -35,3 +35,40 @@ export const unexpandedVolume: Scenario = {
     test.check((await cluster.pod(0)).metadata.uid === uid, "the pod never restarted with the larger quota");
   },
 };
+
+const named = (kind: string, spec: object): object => ({ apiVersion: "v1", kind, metadata: { name: "limits" }, spec });
+
+export const refusedRestart: Scenario = {
+  id: "refused-restart",
+  title: "a restart waits while its new pod would be refused, and not for a quota that is exactly full",
+  run: async (test) => {
+    const resources = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "512Mi" } };
+    const cluster = await test.createCluster("x", { replicas: 1, resources }, { writesPerSecond: 0 });
+    await cluster.settled(1);
+    const { uid } = (await cluster.pod(0)).metadata;
+    const isBlockedBy = async (words: string): Promise<void> => {
+      const { status } = await cluster.until(`the rollout is blocked by "${words}"`, (object) => {
+        const ready = condition(object.status?.conditions, "Ready");
+        return ready?.reason === "RolloutBlocked" && ready.message.includes(words);
+      });
+      const isServing = condition(status?.conditions, "Available")?.status === "True";
+      const isKept = (await cluster.pod(0)).metadata.uid === uid;
+      test.check(isServing && isKept, `it keeps serving: ${condition(status?.conditions, "Ready")?.message ?? ""}`);
+    };
+    const hard = { pods: "1", "requests.cpu": "100m", "requests.memory": "128Mi", "limits.memory": "512Mi" };
+    await test.apply(named("ResourceQuota", { hard }));
+    await test.kubectl("wait", "resourcequota/limits", "--for=jsonpath={.status.used.pods}=1");
+    await test.apply(named("LimitRange", { limits: [{ type: "Container", max: { memory: "400Mi" } }] }));
+    await test.kubectl("rollout", "restart", "statefulset/x");
+    await isBlockedBy("maximum memory usage per Container is 400Mi");
+
+    await cluster.patch({ resources: { limits: { memory: "600Mi" } } });
+    await isBlockedBy("but limit is 600Mi");
+    await test.kubectl("delete", "limitrange/limits");
+    await isBlockedBy("exceeded quota");
+    await cluster.patch({ resources });
+    await cluster.until("the pod has restarted", ({ status }) => status?.operation?.type === "Rollout");
+    await cluster.settled(1);
+    test.check((await cluster.pod(0)).metadata.uid !== uid, "the pod restarts under a quota that is exactly full");
+  },
+};

@@ -91,7 +91,10 @@ function goingAct(world: World, ordinal: number, { pod, claim, isDown }: Slot): 
 }
 
 function comingAct(world: World, ordinal: number, { pod, claim, isDown }: Slot): SlotAct | undefined {
-  if (!pod) return ordinal < (world.replicas ?? 0) ? { label: "pod is made", change: makePod } : undefined;
+  if (!pod)
+    return ordinal < (world.replicas ?? 0) && !world.arePodsRefused
+      ? { label: "pod is made", change: makePod }
+      : undefined;
   if (isDown) return undefined;
   if (!pod.isUp) return pod.template === TEMPLATES.bad ? undefined : { label: "process starts", change: start };
   const disk = claim?.disk;

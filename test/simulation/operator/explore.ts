@@ -1,7 +1,9 @@
 import { parseArgs } from "node:util";
 import type { FaultKind } from "./faults.ts";
-import { ALL_FAULTS, type Run, runAndReport } from "./runs.ts";
+import { ALL_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./runs.ts";
 import { Violation } from "./violation.ts";
+
+const KINDS = [...new Set([...ALL_FAULTS, ...FORESEEABLE_FAULTS])];
 
 const HELP = `node test/simulation/operator/explore.ts [options]
 
@@ -12,7 +14,7 @@ does not get to what is wanted once the faults are over. Without options: the lo
   --members N     size of the cluster, 1 to 7
   --faults N      how many things go wrong in one course of events
   --removed HOW   what processes of removed members do: tell (as ours) or crash; both if left out
-  --kinds A,B     only these faults: ${ALL_FAULTS.join(", ")}
+  --kinds A,B     only these faults: ${KINDS.join(", ")}
   --restored      the cluster is to get other data by a restore in place, of which more may go wrong
   --adopted       the cluster begins with the volumes that a deleted one has left
   --recovered     the cluster has lost its quorum, and spec.recovery names a survivor
@@ -50,9 +52,9 @@ else process.exitCode = runAll();
 
 function runAll(): number {
   const sizes = values.members === undefined ? LONG_FORM : [[Number(values.members), Number(values.faults)] as const];
-  const odd = values.kinds?.split(",").find((kind) => !ALL_FAULTS.some((each) => each === kind));
+  const odd = values.kinds?.split(",").find((kind) => !KINDS.some((each) => each === kind));
   if (odd !== undefined) {
-    console.error(`--kinds: there is no fault "${odd}"; there are: ${ALL_FAULTS.join(", ")}`);
+    console.error(`--kinds: there is no fault "${odd}"; there are: ${KINDS.join(", ")}`);
     return 2;
   }
   const known: Readonly<Record<string, readonly Run["removed"][]>> = { tell: ["Tell"], crash: ["Crash"] };

@@ -1,7 +1,16 @@
 import type { Happening } from "./environment.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
 import { recoveryFaults } from "./recovery-model.ts";
-import { LONG_AGO_MS, type ModelPod, TEMPLATES, type Slot, type World, copyWorld, slotAt } from "./world.ts";
+import {
+  LONG_AGO_MS,
+  type ModelPod,
+  TEMPLATES,
+  TIGHT_TEMPLATE,
+  type Slot,
+  type World,
+  copyWorld,
+  slotAt,
+} from "./world.ts";
 
 /** What may go wrong, or change its mind. */
 export type FaultKind =
@@ -27,6 +36,10 @@ export type FaultKind =
   | "election"
   | "resize"
   | "template"
+  /** The spec gets a quota that the data exceeds. */
+  | "quota lowered"
+  /** Admission begins to reject new pods. */
+  | "pods refused"
   /** Somebody changes an object of the cluster. */
   | "object changed"
   /** The API server does not take a write of the operator, for however long. */
@@ -63,6 +76,10 @@ export function faultsOf(world: World, options: FaultOptions): readonly Happenin
         return Object.values(TEMPLATES)
           .filter((template) => template !== world.template)
           .map((template) => happen(world, `template ${String(template)}`, (next) => (next.template = template)));
+      case "quota lowered":
+        return [happen(world, kind, (next) => (next.template = TIGHT_TEMPLATE))];
+      case "pods refused":
+        return [happen(world, kind, (next) => (next.arePodsRefused = true))];
       case "object changed":
         return world.isDrifted ? [] : [happen(world, "somebody changes an object", (next) => (next.isDrifted = true))];
       case "write refused":
@@ -101,6 +118,7 @@ export function recoveriesOf(world: World): readonly Happening[] {
   });
   return [
     ...slots,
+    ...(world.arePodsRefused ? [happen(world, "pods are admitted", (next) => (next.arePodsRefused = false))] : []),
     ...(world.refused.length > 0 ? [happen(world, "writes are taken again", (next) => (next.refused = []))] : []),
     ...(world.heldBack.length > 0 ? [happen(world, "it is time to try again", (next) => (next.heldBack = []))] : []),
   ];
@@ -112,10 +130,12 @@ export function recoveriesOf(world: World): readonly Happening[] {
  */
 export function endFaults(world: World): World {
   const next = copyWorld(world);
-  next.refused = world.applied === TEMPLATES.bad ? [] : world.refused.filter((key) => isNeedless(world, key));
+  const isUnfit = (template: number): boolean => template === TEMPLATES.bad || template === TIGHT_TEMPLATE;
+  next.arePodsRefused = false;
+  next.refused = isUnfit(world.applied) ? [] : world.refused.filter((key) => isNeedless(world, key));
   next.heldBack = next.refused;
   for (const slot of next.slots) if (slot.isDown || slot.isHidden) recover(slot);
-  if (next.template === TEMPLATES.bad) next.template = TEMPLATES.first;
+  if (isUnfit(next.template)) next.template = TEMPLATES.first;
   return next;
 }
 

@@ -2,7 +2,9 @@ import type { Observation, Pod, Process } from "../../../operator/plan/cluster/o
 import { observedFilling, observedReplacement } from "./observe-restore.ts";
 import { inLife, isAlive, isPrepared, isServing } from "./raft-model.ts";
 import { observedRecovery } from "./recovery-model.ts";
-import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, type World } from "./world.ts";
+import { type Disk, LONG_AGO_MS, NOW_MS, type Slot, TIGHT_TEMPLATE, type World } from "./world.ts";
+
+const [TIGHT_QUOTA, DATA_BYTES, QUOTA] = [16, 50, 128];
 
 /** How the model's members behave once they are removed. */
 export type RemovedMembers = "Tell" | "Crash";
@@ -41,6 +43,9 @@ export function observeWorld(world: World, removed: RemovedMembers, cached: Worl
         : {
             replicas: cached.replicas,
             templateObserved: true,
+            ...(cached.applied === TIGHT_TEMPLATE && { quotaBytes: TIGHT_QUOTA }),
+            ...(cached.template === TIGHT_TEMPLATE &&
+              cached.applied !== TIGHT_TEMPLATE && { wantedLimits: { quotaBytes: TIGHT_QUOTA } }),
             ...(cached.appliedLife !== life && { isFormer: true }),
           },
     pods: cached.slots.flatMap((slot, ordinal) => podOf(world, cached, slot, ordinal, removed)),
@@ -118,6 +123,7 @@ function podOf(world: World, cached: World, { pod }: Slot, ordinal: number, remo
       ready: seen.kind === "Running" && seen.healthy,
       upToDate: pod.template === cached.applied && pod.life === cached.appliedLife,
       ...(pod.life !== cached.latched.life && { isFormer: true }),
+      ...(world.arePodsRefused && { replacementRefusal: "the API server would reject the new pod" }),
       sinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS,
       ...(process.kind === "Unreachable" && { silentSinceMs: pod.isOld ? LONG_AGO_MS : NOW_MS }),
       process,
@@ -144,7 +150,12 @@ function processOf(world: World, { pod, claim, isDown }: Slot, removed: RemovedM
         : { kind: "Waiting", volume: "Granted", memberId };
     }
     case "Owned":
-      return memberProcess(inLife(world, disk.life), disk, removed);
+      return memberProcess(
+        inLife(world, disk.life),
+        disk,
+        removed,
+        pod.template === TIGHT_TEMPLATE ? TIGHT_QUOTA : QUOTA,
+      );
   }
 }
 
@@ -159,7 +170,12 @@ function foreignProcess({ isAdopting, latched }: World, disk: Exclude<Disk, { ki
 
 type OwnedDisk = Extract<Disk, { kind: "Owned" }>;
 
-function memberProcess(world: World, { memberId, life }: OwnedDisk, removed: RemovedMembers): Process {
+function memberProcess(
+  world: World,
+  { memberId, life }: OwnedDisk,
+  removed: RemovedMembers,
+  dbSizeQuota: number,
+): Process {
   const member = world.members.find(({ id }) => id === memberId);
   if (!member) return removed === "Tell" ? { kind: "Waiting", volume: "Owned", memberId } : UNREACHABLE;
   return {
@@ -171,8 +187,9 @@ function memberProcess(world: World, { memberId, life }: OwnedDisk, removed: Rem
     healthy: isServing(world) && isAlive(world, member),
     version: "0.2.0",
     etcdVersion: "3.6.0",
-    dbSize: 0,
-    dbSizeInUse: 0,
+    dbSize: DATA_BYTES,
+    dbSizeInUse: DATA_BYTES,
+    dbSizeQuota,
     revision: 1,
     raftTerm: 1,
     raftIndex: 1,

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { ALL_FAULTS, runAndReport } from "./runs.ts";
+import { plan } from "../../../operator/plan/plan.ts";
+import { explore } from "./explorer.ts";
+import { ALL_FAULTS, explorationOf, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 
 /** The long form: `node test/simulation/operator/explore.ts`. */
 const RUNS = [
@@ -50,4 +52,26 @@ test.each(ADOPTIONS)(
 
 test("three members are rebuilt from one, with one fault, whenever the others return", () => {
   expect(runAndReport({ members: 3, faults: 1, removed: "Tell", recovered: true }).states).toBeGreaterThan(10_000);
+});
+
+test.each([
+  { members: 1, faults: 3, removed: "Tell", statesMin: 10_000 },
+  { members: 3, faults: 1, removed: "Tell", statesMin: 1000 },
+  { members: 1, faults: 1, removed: "Tell", restored: true, statesMin: 500 },
+] as const)(
+  "$members members and $faults faults: no member stops for a quota below its data, or for a pod that would be refused",
+  ({ statesMin, ...run }) => {
+    expect(runAndReport(run, FORESEEABLE_FAULTS).states).toBeGreaterThan(statesMin);
+  },
+);
+
+test.each([
+  ["replacementRefusal", /the new pod would be refused/],
+  ["wantedLimits", /the StatefulSet gets a quota below the data/],
+  ["quotaBytes", /a member restarts with a quota below its data/],
+])("a planner that overlooks %s is found out", (field, violation) => {
+  const without = (object) => object && { ...object, [field]: undefined };
+  const blind = (seen) => plan({ ...seen, pods: seen.pods.map(without), statefulSet: without(seen.statefulSet) });
+  const exploration = explorationOf({ members: 1, faults: 2, removed: "Tell" }, FORESEEABLE_FAULTS);
+  expect(() => explore({ ...exploration, plan: blind })).toThrow(violation);
 });

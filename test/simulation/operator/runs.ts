@@ -26,6 +26,16 @@ export const ALL_FAULTS: readonly FaultKind[] = [
 /** What can go wrong with a restore in place, beside all that. */
 export const RESTORE_FAULTS: readonly FaultKind[] = ["restore asked", "restore given up", "job failed"];
 
+/** Changes that the operator must refuse before it restarts a pod, and the faults that interfere with its checks. */
+export const FORESEEABLE_FAULTS: readonly FaultKind[] = [
+  "quota lowered",
+  "pods refused",
+  "template",
+  "pod hidden",
+  "eviction",
+  "write refused",
+];
+
 /** A cluster of so many members, and how much may go wrong with it. */
 export interface Run {
   readonly members: number;

@@ -5,7 +5,7 @@ import { clusterIdOf } from "./observe-world.ts";
 import { hasDisk, isAlive, isQuorate, isServing, lifeOf } from "./raft-model.ts";
 import { judgeRecovery, judgeVolumes } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";
-import type { ModelMember, Slot, World } from "./world.ts";
+import { type ModelMember, type Slot, TIGHT_TEMPLATE, type World } from "./world.ts";
 
 /** What holds in every world, whatever happened. */
 export function judgeWorld(world: World): void {
@@ -28,6 +28,7 @@ export function judgeDecision(world: World, { step, reason, message, operation }
   if (isFresh) judgeWithoutQuorum(world, step);
   if (isFresh) judgeOneChange(world, step);
   if (isFresh) judgeNewLife(world, step);
+  if (isFresh) judgeForesight(world, step);
   if (isFresh && step.kind === "RemoveMember") judgeRemoval(world, step.memberId);
   if (isFresh && step.kind === "ScaleStatefulSet") judgeSize(world, step.replicas);
   if (step.kind === "DeletePod") judgeRestart(world, step.uid);
@@ -69,6 +70,23 @@ function judgeNewLife(world: World, step: Step): void {
   mustHold(former < 0, `a new life is founded while pod ${former} of the former one may run`);
   mustHold(recovery?.isCurrent !== false || latched.seed !== undefined, "a void recovery is carried out");
   judgeVolumes(world);
+}
+
+/** While all voters serve and respond, the operator begins nothing that it can know will fail. */
+function judgeForesight(world: World, step: Step): void {
+  const { arePodsRefused, template, applied, members, slots, latched } = world;
+  if (!arePodsRefused && template !== TIGHT_TEMPLATE && applied !== TIGHT_TEMPLATE) return;
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const isSeen = voters.every((voter) => isAlive(world, voter) && slots[voter.ordinal]?.isHidden === false);
+  if (!latched.clusterId || !isServing(world) || !isSeen) return;
+  const pods = voters.map(({ ordinal }) => slots[ordinal]?.pod);
+  const isRestart = step.kind === "DeletePod" && pods.some((pod) => pod?.uid === step.uid);
+  const isStop = isRestart || step.kind === "BeginReplacement";
+  mustHold(!isStop || !arePodsRefused, `${step.kind}, although the new pod would be refused`);
+  if (pods.every((pod) => pod?.template === TIGHT_TEMPLATE)) return;
+  mustHold(!isRestart || applied !== TIGHT_TEMPLATE, "a member restarts with a quota below its data");
+  const isApply = step.kind === "ApplyObject" && step.object === "StatefulSet";
+  mustHold(!isApply || template !== TIGHT_TEMPLATE, "the StatefulSet gets a quota below the data");
 }
 
 /** Leave that was taken and never used may be given again. */

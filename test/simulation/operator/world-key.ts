@@ -12,6 +12,7 @@ export function worldKey(world: World): string {
   const { clusterId, seed, operation } = latched;
   let key = `${wanted} ${template}${applied} ${replicas ?? "-"}|`;
   if (world.isDrifted) key += "d";
+  if (world.arePodsRefused) key += "r";
   if (world.refused.length + world.heldBack.length > 0) key += `${world.refused.join()};${world.heldBack.join()}|`;
   for (const member of members) key += memberKey(member, leader);
   for (const slot of slots) key += slotKey(world, slot);

@@ -4,6 +4,9 @@ import type { MemberStep } from "./raft-model.ts";
 /** Good templates run; a pod of the bad one never comes up. */
 export const TEMPLATES = { first: 0, bad: 1, next: 2 } as const;
 
+/** A template that runs, with a quota that the data exceeds. */
+export const TIGHT_TEMPLATE = 3;
+
 /** The moment at which everything happens; what began long ago began at `LONG_AGO_MS`. */
 export const NOW_MS = 0;
 export const LONG_AGO_MS = -660_000;
@@ -20,6 +23,8 @@ export interface World {
   applied: number;
   /** Whether another object of the cluster is not what it should be: somebody has changed it. */
   isDrifted: boolean;
+  /** Whether admission rejects every new pod. */
+  arePodsRefused: boolean;
   /** Steps that the API server does not take, by `refusalKey`. */
   refused: readonly string[];
   /** Those of them, or of before, that the operator was told of and does not try again yet. */
@@ -157,6 +162,7 @@ export function emptyWorld(capacity: number, wanted: number): World {
     template: TEMPLATES.first,
     applied: TEMPLATES.first,
     isDrifted: false,
+    arePodsRefused: false,
     refused: [],
     heldBack: [],
     replicas: undefined,

@@ -27,6 +27,8 @@ import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
 import { observeTakeOver } from "./observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
+import { observeLimits } from "./observe-limits.ts";
+import { withDryRuns } from "./with-dry-runs.ts";
 import { observeOutside } from "./observe-outside.ts";
 import { observeRecovery } from "./observe-recovery.ts";
 import { observeReplacement } from "./observe-replacement.ts";
@@ -112,6 +114,7 @@ export async function observeCluster(
     statefulSet: statefulSet && {
       ...statefulSet,
       ...claimTemplateState(cluster, objects),
+      ...observeLimits(cluster, objects, change),
       ...(trouble !== undefined && { trouble }),
     },
     pods,
@@ -126,7 +129,8 @@ export async function observeCluster(
     refusals: refusals.of(cluster, nowMs, (key) => isDone(partStates, key)),
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
-  return { observation, objects, parts, ...(source && { sourceClients: source.clients }) };
+  const checked = await withDryRuns(world.client, cluster, objects, observation);
+  return { observation: checked, objects, parts, ...(source && { sourceClients: source.clients }) };
 }
 
 function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {

@@ -6,6 +6,7 @@ import { moveLeader } from "../membership/move-leader.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type Quorate, voters } from "../quorum.ts";
 import { survivesRestart } from "./restart-outdated.ts";
+import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
 /** So long a pod that was restarted may take to be ready before the rollout is said to be stalled. It waits on either way. */
 const STALLED_AFTER_MS = 120_000;
@@ -24,6 +25,8 @@ export function rollout(observation: Quorate): Decision | undefined {
     const message = "waiting for the StatefulSet controller to observe the current pod template";
     return wait("RolloutInProgress", message, RETRY_MS.process, latched.operation);
   }
+  const unfit = awaitTemplateFit(observation);
+  if (unfit) return unfit;
   const outdated = voters(observation).flatMap((voter) => {
     const pod = podAt(observation, voter.ordinal);
     return pod && !pod.upToDate ? [{ voter, pod }] : [];
@@ -80,6 +83,7 @@ function restartNext(observation: Quorate, outdated: readonly Outdated[]): Decis
     const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
     return wait("RolloutBlocked", message, RETRY_MS.person, rolling);
   }
+  if (pod.replacementRefusal !== undefined) return blockRestart(observation, pod.replacementRefusal);
   const handOver = moveLeader(observation, voter.id, "RolloutInProgress", rolling);
   if (handOver) return handOver;
   const others = outdated.length - 1;

@@ -1,5 +1,6 @@
 import { claimName, podName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
+import { templateTooSmall } from "../lifecycle/template-fit.ts";
 import { waitForUpgradeTurn } from "../lifecycle/upgrade-turn.ts";
 import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, complaint, isHealthy, leaderOf, podAt } from "../member-pod.ts";
@@ -9,7 +10,7 @@ import type { Member } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { keepsQuorumWithout, voters, type Quorate } from "../quorum.ts";
 import { isExpansionUnsupported } from "../refusal-backoff.ts";
-import { dataTooLarge, defragmentToFit } from "./smaller-volumes.ts";
+import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 
 /** With fewer voters, the data would be on a single volume while a member is away. */
 const FEWEST_VOTERS = 3;
@@ -34,14 +35,14 @@ export function renewVolumes(observation: Quorate): Decision | undefined {
     return wait("RenewalBlocked", `cannot replace the volume of ${name}: ${obstacle}`, RETRY_MS.pod);
   const turn = waitForUpgradeTurn(observation);
   if (turn) return turn;
-  const { type, target, startedMs } = operation(observation, "Renew", name);
-  const renewing = { type, phase: "Wait", target, startedMs, attempt: 1 } as const;
+  const { target, startedMs } = operation(observation, "Renew", name);
+  const renewing = { type: "Renew", phase: "Wait", target, startedMs, attempt: 1 } as const;
   const awaited = awaitedBy(observation, next);
   if (awaited !== undefined)
     return wait("RenewingVolume", `waiting to replace the volume of ${name}: ${awaited}`, RETRY_MS.process, renewing);
   const message = `replacing the volume of ${name}, because ${next.cause}; ${String(others.length)} more to replace`;
   return (
-    defragmentToFit(observation, renewing) ??
+    defragmentToFit(observation, renewing, observation.cluster.newQuotaBytes) ??
     moveLeader(observation, next.voter.id, "RenewingVolume", renewing) ??
     remove(observation, next, renewing, message)
   );
@@ -96,7 +97,13 @@ function obstacleTo(observation: Quorate, next: Candidate): string | undefined {
   const doomed = observation.claims.find(({ ordinal, terminating }) => {
     return terminating && ordinal !== next.ordinal && voters(observation).some((voter) => voter.ordinal === ordinal);
   });
-  if (!doomed) return dataTooLarge(observation);
+  if (!doomed)
+    return (
+      dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ??
+      templateTooSmall(observation) ??
+      claimAt(observation, next.ordinal)?.replacementRefusal ??
+      podAt(observation, next.ordinal)?.replacementRefusal
+    );
   const pod = podName(observation.cluster.name, doomed.ordinal);
   return `the PVC of ${pod} is being deleted: delete that pod, so that the operator replaces its member first`;
 }

@@ -1,10 +1,11 @@
 import type { Decision } from "../decision.ts";
+import { templateTooSmall } from "../lifecycle/template-fit.ts";
 import { upgradeAfter } from "../lifecycle/upgrade-turn.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { Quorate } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
-import { dataTooLarge } from "./smaller-volumes.ts";
+import { dataTooLarge } from "../space/lower-quota.ts";
 
 const MESSAGE = "replacing the StatefulSet to change its claim template; the pods keep running";
 
@@ -13,7 +14,8 @@ export function replaceStatefulSet(observation: Quorate): Decision | undefined {
   const { statefulSet } = observation;
   // The next StatefulSet would have the pod template of an operator upgrade before this cluster's turn.
   if (statefulSet?.hasOutdatedClaimTemplate !== true || upgradeAfter(observation) !== undefined) return undefined;
-  if (dataTooLarge(observation) !== undefined) return undefined;
+  const misfit = dataTooLarge(observation, "Renew", observation.cluster.newQuotaBytes) ?? templateTooSmall(observation);
+  if (misfit !== undefined) return undefined;
   // Kubernetes deletes a pod that a StatefulSet adopts while it is being deleted itself.
   if (!statefulSet.templateObserved || observation.pods.some(isRunningOrphan))
     return keepingOperation(observation, wait("ApplyingObjects", MESSAGE, RETRY_MS.process));

@@ -19,7 +19,7 @@ import { fitsSelector } from "../../../support/fake-kube/request-target.ts";
 
 /** A write that is about to happen. */
 export interface KubeWrite {
-  readonly verb: "create" | "update" | "patch" | "apply" | "delete";
+  readonly verb: "create" | "dry-run" | "update" | "patch" | "apply" | "delete";
   readonly kind: string;
   readonly name: string;
 }
@@ -123,6 +123,14 @@ class MemoryClient {
     return this.#write("create", kind, name, (store) => {
       const body = { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as JsonObject;
       return store.create(targetOf(kind, { namespace, name }), body, OPERATOR);
+    });
+  }
+
+  async dryRunCreate(kind: ResourceKind, object: WantedObject): Promise<void> {
+    const { namespace = "", name = "" } = object.metadata ?? {};
+    this.#note("create", kind);
+    await this.#write("dry-run", kind, name, (store) => {
+      if (store.find(targetOf(kind, { namespace, name }))) throw new Refusal(409, "AlreadyExists", `${name} exists`);
     });
   }
 

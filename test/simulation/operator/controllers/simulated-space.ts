@@ -10,6 +10,7 @@ export class SimulatedSpace {
   keys = 100;
   oldRevisions = 0;
   isMemoryFull = false;
+  indexBytes = 10;
   hasDefragmentationFailed = false;
   /** False for a release that does not report its space. */
   isReported = true;
@@ -42,7 +43,7 @@ export class SimulatedSpace {
 
   report(id: HexId): object | undefined {
     const { keys, oldRevisions, isMemoryFull, hasDefragmentationFailed } = this;
-    const index = { indexBytes: isMemoryFull ? 100 : 10, indexLimitBytes: 100 };
+    const index = { indexBytes: isMemoryFull ? 100 : this.indexBytes, indexLimitBytes: 100 };
     const isDefragmenting = this.#running?.id === id;
     return this.isReported
       ? { keys, oldRevisions, ...index, isMemoryFull, isDefragmenting, hasDefragmentationFailed }

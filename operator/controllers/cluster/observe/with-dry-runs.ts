@@ -1,0 +1,95 @@
+import { claimKind, podKind } from "../../../kube/kinds.ts";
+import type { KubeClient } from "../../../kube/kube-client.ts";
+import { replacementRefusal, type QuotaUsage } from "../../../kube/replacement-refusal.ts";
+import type { Claim, Observation, Pod } from "../../../plan/cluster/observation.ts";
+import { DATA_VOLUME, memberClaim } from "../../../resources/member-claim.ts";
+import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { claimName } from "../../../types/names.ts";
+import { quantityValue } from "../../../types/quantity.ts";
+import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
+
+/**
+ * Adds to an observation what the API server says to the replacements of the pods and claims that the plan may delete
+ * next. It asks only while every voter's pod is ready, because otherwise the plan takes no serving pod down.
+ */
+export async function withDryRuns(
+  client: KubeClient,
+  cluster: EtcdCluster,
+  { statefulSet, pods, claims }: ClusterObjects,
+  observation: Observation,
+): Promise<Observation> {
+  if (!statefulSet || !mayRestart(observation)) return observation;
+  const isRenewed = ({ renewalCause, expansion }: Claim): boolean =>
+    renewalCause !== undefined || (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
+  const renewed = new Set(observation.claims.filter(isRenewed).map(({ ordinal }) => ordinal));
+  const isRestoreNext = observation.replacement?.isAsked === true && !observation.replacement.begun;
+  const checkPod = async (seen: Pod): Promise<Pod> => {
+    const { ordinal, upToDate } = seen;
+    const old = pods.find((each) => each.ordinal === ordinal)?.pod;
+    if (!old || (upToDate && !renewed.has(ordinal) && !(isRestoreNext && ordinal === 0))) return seen;
+    const refusal = await replacementRefusal(client, podKind, nextPod(statefulSet, seen), podUsage(old));
+    return refused(seen, `the new pod ${seen.name}`, refusal);
+  };
+  const checkClaim = async (seen: Claim): Promise<Claim> => {
+    const old = claims.find(({ ordinal }) => ordinal === seen.ordinal)?.claim;
+    if (!old || !renewed.has(seen.ordinal)) return seen;
+    const refusal = await replacementRefusal(client, claimKind, memberClaim(cluster, seen.ordinal), claimUsage(old));
+    return refused(seen, `the new PVC ${old.metadata.name}`, refusal);
+  };
+  const [checkedPods, checkedClaims] = await Promise.all([
+    Promise.all(observation.pods.map(checkPod)),
+    Promise.all(observation.claims.map(checkClaim)),
+  ]);
+  return { ...observation, pods: checkedPods, claims: checkedClaims };
+}
+
+function mayRestart({ cluster, pods, members }: Observation): boolean {
+  const votes = ({ ordinal }: Pod): boolean =>
+    members?.some((member) => member.ordinal === ordinal && !member.isLearner) ?? true;
+  return !cluster.paused && !cluster.deletion && pods.filter(votes).every(({ ready }) => ready);
+}
+
+function refused<T extends Pod | Claim>(seen: T, what: string, refusal: string | undefined): T {
+  return refusal === undefined
+    ? seen
+    : { ...seen, replacementRefusal: `the API server would reject ${what} (${refusal})` };
+}
+
+/** The pod that the StatefulSet controller would create. Admission policies may look at its owner and its labels. */
+function nextPod(set: StoredStatefulSet, { name, ordinal }: Pod): { readonly metadata: object; readonly spec: object } {
+  const { template, serviceName } = set.spec ?? {};
+  const { namespace, name: setName, uid } = set.metadata;
+  const identity = { "statefulset.kubernetes.io/pod-name": name, "apps.kubernetes.io/pod-index": String(ordinal) };
+  const owner = { apiVersion: "apps/v1", kind: "StatefulSet", name: setName, uid, controller: true };
+  const data = { name: DATA_VOLUME, persistentVolumeClaim: { claimName: claimName(setName, ordinal) } };
+  const { labels, annotations } = template?.metadata ?? {};
+  return {
+    metadata: { name, namespace, labels: { ...labels, ...identity }, annotations, ownerReferences: [owner] },
+    spec: {
+      ...template?.spec,
+      hostname: name,
+      subdomain: serviceName,
+      volumes: [data, ...(template?.spec?.volumes ?? [])],
+    },
+  };
+}
+
+/** Init containers count in full. That can overstate the usage, but never blocks a restart that would succeed. */
+function podUsage({ spec }: StoredPod): QuotaUsage {
+  return (resource) => {
+    if (resource === "pods" || resource === "count/pods") return 1;
+    const side = resource.startsWith("limits.") ? "limits" : "requests";
+    const name = resource.replace(/^(limits|requests)\./, "");
+    const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])];
+    const quantities = [...containers.map(({ resources }) => resources?.[side]?.[name]), spec?.overhead?.[name]];
+    return quantities.reduce((sum, quantity) => sum + (quantityValue(quantity ?? 0) ?? 0), 0);
+  };
+}
+
+function claimUsage({ spec }: StoredClaim): QuotaUsage {
+  return (resource) => {
+    const name = resource.replace(`${spec?.storageClassName ?? ""}.storageclass.storage.k8s.io/`, "");
+    if (name === "persistentvolumeclaims" || name === "count/persistentvolumeclaims") return 1;
+    return name === "requests.storage" ? (quantityValue(spec?.resources?.requests?.["storage"] ?? 0) ?? 0) : 0;
+  };
+}

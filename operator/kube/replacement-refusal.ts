@@ -1,0 +1,55 @@
+import { quantityValue } from "../types/quantity.ts";
+import { BRIEFLY } from "./api-call.ts";
+import type { KubeClient } from "./kube-client.ts";
+import { isFault, KubeError } from "./kube-error.ts";
+import type { WantedObject } from "./kube-object.ts";
+import type { ResourceKind } from "./resource-kind.ts";
+
+/** The error of Kubernetes' ResourceQuota admission plugin. It lists only the resources that are exceeded. */
+const EXCEEDED_QUOTA = /exceeded quota: \S+, requested: (\S+), used: (\S+), limited: (\S+)/;
+/** The error of the authorizer, which is about the operator and not about the object. */
+const NOT_AUTHORIZED = /cannot create resource "/;
+
+/** How much of a quota's resource the old object uses. */
+export type QuotaUsage = (resource: string) => number;
+
+/**
+ * Asks the API server whether it would accept an object once the existing one of the same name is gone. Returns its
+ * error if it would not. A dry run that the operator is not authorized to make proves nothing, and counts as accepted.
+ */
+export async function replacementRefusal(
+  client: KubeClient,
+  kind: ResourceKind,
+  replacement: WantedObject,
+  freed: QuotaUsage,
+): Promise<string | undefined> {
+  try {
+    await client.dryRunCreate(kind, replacement, BRIEFLY);
+    return undefined;
+  } catch (error) {
+    // The API server looks at the name only after validation and admission.
+    if (isFault(error, "AlreadyExists")) return undefined;
+    if (isFault(error, "Forbidden"))
+      return NOT_AUTHORIZED.test(error.message) || fitsQuota(error.message, freed) ? undefined : error.message;
+    // An admission webhook that is down causes a server error or a timeout, and would do so for the real object too.
+    const isServerError = error instanceof KubeError && (error.status ?? 0) >= 500;
+    if (isServerError || isFault(error, "Invalid", "Timeout")) return error.message;
+    throw error;
+  }
+}
+
+/** Whether the error is about a quota that is exceeded only because the old object still counts against it. */
+function fitsQuota(message: string, freed: QuotaUsage): boolean {
+  const [requested, used, limited] = (EXCEEDED_QUOTA.exec(message) ?? []).slice(1).map(amounts);
+  if (!requested || !used || !limited) return false;
+  return [...requested].every(([resource, amount]) => {
+    const after = (used.get(resource) ?? 0) - freed(resource) + amount;
+    return Math.round(1000 * after) <= Math.round(1000 * (limited.get(resource) ?? Infinity));
+  });
+}
+
+/** Parses `limits.memory=512Mi,pods=1`. */
+function amounts(list: string): ReadonlyMap<string, number> {
+  const pairs = list.split(",").map((pair) => pair.split("="));
+  return new Map(pairs.map(([resource = "", amount = ""]) => [resource, quantityValue(amount) ?? 0]));
+}

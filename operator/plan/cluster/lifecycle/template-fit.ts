@@ -1,0 +1,77 @@
+import { quantityValue } from "../../../types/quantity.ts";
+import type { Decision } from "../decision.ts";
+import { operation, RETRY_MS, wait } from "../make-decision.ts";
+import type { Observation } from "../observation.ts";
+import { hasQuorum } from "../quorum.ts";
+import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
+import { sizedVoters, sizeText } from "../space/member-space.ts";
+import { awaitExpansion } from "../storage/await-expansion.ts";
+
+const MEBIBYTE = 2 ** 20;
+
+/** Holds back a rollout until the data and the volumes fit the limits of its pod template. */
+export function awaitTemplateFit(observation: Observation): Decision | undefined {
+  const { statefulSet, pods } = observation;
+  // The StatefulSet can have such a template already, if it was applied while the members' sizes were unknown.
+  const appliedBytes = pods.some(({ upToDate }) => !upToDate) ? statefulSet?.quotaBytes : undefined;
+  return awaitWantedFit(observation) ?? awaitQuotaFit(observation, appliedBytes);
+}
+
+/** Whether the StatefulSet must keep its pod template. With the new one, an eviction would be enough to stop the writes. */
+export function isTemplateHeld(observation: Observation): boolean {
+  return (
+    observation.statefulSet?.wantedLimits !== undefined &&
+    hasQuorum(observation) &&
+    awaitWantedFit(observation) !== undefined
+  );
+}
+
+/** Says why the data does not fit the pod template that the spec asks for, or returns undefined if it does. */
+export function templateTooSmall(observation: Observation): string | undefined {
+  const { quotaBytes, lowerMemoryBytes } = observation.statefulSet?.wantedLimits ?? {};
+  return dataTooLarge(observation, "Rollout", quotaBytes) ?? indexTooLarge(observation, lowerMemoryBytes);
+}
+
+/** The size of the key index at which a member with this memory limit raises NOSPACE. A test compares it with the server's. */
+export function indexLimitBytes(memoryBytes: number): number {
+  return Math.max((memoryBytes * 7) / 8 - 96 * MEBIBYTE, memoryBytes / 4) / 2;
+}
+
+/** The decision to leave all pods running, because a restart would do harm. */
+export function blockRestart({ latched }: Observation, cause: string): Decision {
+  const inFlight = latched.operation?.type === "Rollout" ? latched.operation : undefined;
+  return wait("RolloutBlocked", `no pod is restarted, because ${cause}`, RETRY_MS.pod, inFlight);
+}
+
+function awaitWantedFit(observation: Observation): Decision | undefined {
+  const limits = observation.statefulSet?.wantedLimits;
+  if (!limits) return undefined;
+  const cause = indexTooLarge(observation, limits.lowerMemoryBytes);
+  return cause === undefined ? awaitQuotaFit(observation, limits.quotaBytes) : blockRestart(observation, cause);
+}
+
+function awaitQuotaFit(observation: Observation, quotaBytes: number | undefined): Decision | undefined {
+  if (quotaBytes === undefined) return undefined;
+  const cause = dataTooLarge(observation, "Rollout", quotaBytes);
+  if (cause !== undefined) return blockRestart(observation, cause);
+  const rolling = { ...operation(observation, "Rollout", observation.cluster.name), type: "Rollout" } as const;
+  return defragmentToFit(observation, rolling, quotaBytes) ?? awaitVolumes(observation, quotaBytes);
+}
+
+/** A quota may be at most half of the volume. A file system that waits for a restart gets its size from this rollout. */
+function awaitVolumes(observation: Observation, quotaBytes: number): Decision | undefined {
+  const isRaised = sizedVoters(observation).some(({ dbSizeQuota }) => dbSizeQuota < quotaBytes);
+  const claims = observation.claims.filter(({ capacity = 0, expansion }) => {
+    return expansion?.stage !== "FileSystemPending" && (quantityValue(capacity) ?? 0) < 2 * quotaBytes;
+  });
+  const waiting = isRaised ? awaitExpansion({ ...observation, claims }) : undefined;
+  return waiting && { ...waiting, message: `${waiting.message}; the quota of ${sizeText(quotaBytes)} waits for that` };
+}
+
+function indexTooLarge(observation: Observation, memoryBytes = Infinity): string | undefined {
+  const limitBytes = indexLimitBytes(memoryBytes);
+  const full = sizedVoters(observation).find(({ space }) => (space?.indexBytes ?? 0) >= limitBytes);
+  if (!full) return undefined;
+  const sizes = `has ${sizeText(full.space?.indexBytes ?? 0)}, and the new memory limit allows ${sizeText(limitBytes)}`;
+  return `the key index of ${full.pod.name} ${sizes}: increase spec.resources.limits.memory, or delete keys and compact`;
+}

@@ -1,0 +1,149 @@
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/template-fit.ts";
+import { findCondition } from "../../../../operator/types/condition.ts";
+import { INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
+import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
+import { RIGID_CLASS } from "./nature.ts";
+import { Simulation } from "./simulation.ts";
+import { healthyCluster, isWell } from "./situations.ts";
+
+const MEBIBYTE = 2 ** 20;
+const SPEC = {
+  replicas: 1,
+  storage: { size: "1Gi" },
+  resources: { limits: { memory: "512Mi", cpu: "300m" } },
+  ...PLAIN,
+};
+
+let simulation: Simulation;
+beforeEach(async () => {
+  simulation = await Simulation.start();
+});
+afterEach(() => simulation.stop());
+
+const condition = (type: string) => findCondition(simulation.cluster().status.conditions, type);
+const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
+const template = () => structuredClone(simulation.objects.get("statefulSets", "x").spec.template);
+const untilWell = () => simulation.untilAtRest("it is well", () => isWell(simulation));
+
+function expectBlocked(reason: string, words: string, pods = 1): void {
+  expect(condition("Ready")).toMatchObject({ reason, message: expect.stringContaining(words) });
+  expect([simulation.nature.everPods, condition("Available").status]).toEqual([pods, "True"]);
+}
+
+describe("limits that the data or the volumes do not fit", () => {
+  test("a quota below the data changes neither a pod nor the template, until the data fits", async () => {
+    await healthyCluster(simulation, SPEC);
+    simulation.members.space.store(50 * MEBIBYTE);
+    const before = template();
+    await simulation.lives({ server: { quotaBackendBytes: "16Mi" }, storage: { renewal: "Automatic" } });
+    expectBlocked("RolloutBlocked", "312% of the new quota of 16Mi");
+    expect(template()).toEqual(before);
+    simulation.members.space.store(10 * MEBIBYTE);
+    simulation.beforeTurn = () =>
+      expect(simulation.nature.everPods).toBeLessThan(simulation.members.space.defragmented.length + 2);
+    await untilWell();
+    expect([quotas(), simulation.members.space.defragmented.length]).toEqual([[16], 1]);
+  });
+
+  test("a quota above half of a volume waits for its expansion", async () => {
+    await healthyCluster(simulation, { ...SPEC, storage: { size: "256Mi", storageClassName: RIGID_CLASS } });
+    const before = template();
+    await simulation.lives({ storage: { size: "20Ti" }, server: { quotaBackendBytes: "4Gi" } });
+    expectBlocked("ExpandingVolumes", "the quota of 4Gi waits");
+    expect(template()).toEqual(before);
+    simulation.objects.setStatus("claims", "data-x-0", { capacity: { storage: "20Ti" } });
+    await untilWell();
+    expect(quotas()).toEqual([4096]);
+  });
+
+  test("a memory limit that the key index exceeds is not rolled out", async () => {
+    await healthyCluster(simulation, SPEC);
+    simulation.members.space.indexBytes = 70 * MEBIBYTE;
+    await simulation.lives({ resources: { limits: { memory: "256Mi" } } });
+    expectBlocked("RolloutBlocked", "has 70Mi, and the new memory limit allows 64Mi");
+    await simulation.lives({ resources: { limits: { memory: "300Mi" } } });
+    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+  });
+
+  test.each([64, 128, 256, 512, 8192])("the operator knows the server's index limit for %i MiB", (mebibytes) => {
+    const bytes = mebibytes * MEBIBYTE;
+    expect(indexLimitBytes(bytes)).toBe(storeLimits(bytes, true).dataMemoryBytes * INDEX_SHARE);
+  });
+});
+
+describe("the dry run of a replacement", () => {
+  const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
+  const quota = (requested: string, used: string, limited: string) =>
+    `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
+
+  function refuse(refused: string, message: string | undefined, status = 403): void {
+    const fault = status === 403 ? { kind: "Forbidden" } : { kind: "Unavailable", isSent: true };
+    simulation.kube.refuse = ({ verb, kind }) =>
+      verb === "dry-run" && kind === refused && message ? new KubeError(fault, message, { status }) : undefined;
+  }
+
+  test.each([
+    ["a LimitRange", LIMIT_RANGE, 403],
+    ["a webhook that is down", "failed calling webhook", 500],
+    [
+      "a quota without room for a larger pod",
+      quota("limits.memory=1Gi", "limits.memory=512Mi", "limits.memory=600Mi"),
+      403,
+    ],
+    ["a quota that is exceeded already", quota("pods=1", "pods=3", "pods=2"), 403],
+  ])("%s blocks a rollout until it is gone", async (_what, message, status) => {
+    await healthyCluster(simulation, SPEC);
+    refuse("Pod", message, status);
+    await simulation.lives({ server: { snapshotCount: 500 } });
+    expectBlocked("RolloutBlocked", `would reject the new pod x-0 (${message})`);
+    expect(simulation.objects.list("events").map(({ reason }) => reason)).not.toContain("RolloutStarted");
+    refuse("Pod", undefined);
+    await untilWell();
+    expect(simulation.nature.everPods).toBe(2);
+  });
+
+  test.each([
+    [
+      "a quota that is exactly full",
+      quota("limits.cpu=300m,pods=1", "limits.cpu=700m,pods=3", "limits.cpu=700m,pods=3"),
+    ],
+    ["a Role that allows no dry run", 'User "operator" cannot create resource "pods" in API group ""'],
+  ])("%s blocks no rollout", async (_what, message) => {
+    await healthyCluster(simulation, SPEC);
+    refuse("Pod", message);
+    await simulation.lives({ server: { snapshotCount: 500 } });
+    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+  });
+
+  test("no member leaves for a renewal while its new pod or claim would be refused", async () => {
+    await healthyCluster(simulation, { ...SPEC, replicas: 3 });
+    const [raft] = simulation.members.rafts.values();
+    refuse("Pod", LIMIT_RANGE);
+    simulation.objects.patch("claims", "data-x-1", { metadata: { annotations: { "kvorum.io/renew": "true" } } });
+    await simulation.lives();
+    expectBlocked("RenewalBlocked", LIMIT_RANGE, 3);
+    refuse("PersistentVolumeClaim", "minimum storage usage per PersistentVolumeClaim is 2Gi");
+    await simulation.lives();
+    expectBlocked("RenewalBlocked", "would reject the new PVC data-x-1", 3);
+    expect(raft.voters).toHaveLength(3);
+    refuse("PersistentVolumeClaim", quota("requests.storage=1Gi", "requests.storage=3Gi", "requests.storage=3Gi"));
+    await untilWell();
+    expect(raft.everMembers).toBe(4);
+  });
+
+  test("no pod stops for a restore in place while the first new one would be refused", async () => {
+    await healthyCluster(simulation, SPEC);
+    simulation.objects.create("backups", etcdBackup());
+    refuse("Pod", LIMIT_RANGE);
+    simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
+    await simulation.lives();
+    expectBlocked("RolloutBlocked", LIMIT_RANGE);
+    refuse("Pod", undefined);
+    await simulation.untilAtRest(
+      "it is restored",
+      () => simulation.objects.get("restores", "r").status.phase === "Completed",
+    );
+  });
+});
