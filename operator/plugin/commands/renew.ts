@@ -47,11 +47,12 @@ export function addRenew(program: Command, open: OpenSession): void {
         `Meanwhile ${name} has one member fewer${cluster.spec.replicas === 3 ? ", and tolerates no failure" : ""}.`,
       progress: async () => {
         const now = await rereadCluster(session, cluster);
-        const left = (await claimsOf(session, cluster)).filter(({ metadata }) => former.has(metadata.uid));
+        const current = await claimsOf(session, cluster);
+        const left = current.filter(({ metadata }) => former.has(metadata.uid));
         const kept = left.filter((claim) => !isRenewalRequested(claim) && !claim.metadata.deletionTimestamp);
         if (kept.length > 0)
           return withdrawn(now, `the renewal of ${kept.map(({ metadata }) => metadata.name).join(", ")} was canceled`);
-        const result = left.length === 0 ? `replaced ${names}` : undefined;
+        const result = renewalResult(claims, current);
         return clusterProgress(now, ["RenewalBlocked"], result);
       },
     });
@@ -59,6 +60,18 @@ export function addRenew(program: Command, open: OpenSession): void {
 }
 
 const CANCELED = "the renewal is canceled; a member that has already left still gets its new volume";
+
+/** What became of the chosen claims, or undefined while one of them exists. A scale-down deletes a claim for good. */
+export function renewalResult(chosen: readonly Claim[], current: readonly Claim[]): string | undefined {
+  if (chosen.some((old) => current.some(({ metadata }) => metadata.uid === old.metadata.uid))) return undefined;
+  const names = chosen.map(({ metadata }) => metadata.name);
+  const replaced = names.filter((name) =>
+    current.some(({ metadata }) => metadata.name === name && !metadata.deletionTimestamp),
+  );
+  const deleted = names.filter((name) => !replaced.includes(name));
+  const result = `replaced ${replaced.length > 0 ? replaced.join(", ") : "no PVC"}`;
+  return deleted.length > 0 ? `${result}; a scale-down deleted ${deleted.join(", ")}` : result;
+}
 
 function claimsOf(session: Session, { metadata }: EtcdCluster): Promise<readonly Claim[]> {
   return session.list(claimKind, { [LABELS.clusterUid]: metadata.uid });

@@ -1,0 +1,13 @@
+import { expect, test } from "vitest";
+import { renewalResult } from "../../../../operator/plugin/commands/renew.ts";
+
+const claim = (ordinal: number, age: string) => ({ metadata: { name: `data-a-${ordinal}`, uid: `${age}${ordinal}` } });
+
+test.each([
+  [[claim(2, "new"), claim(3, "old")], undefined],
+  [[claim(2, "new"), claim(3, "new")], "replaced data-a-2, data-a-3"],
+  [[claim(2, "new")], "replaced data-a-2; a scale-down deleted data-a-3"],
+  [[], "replaced no PVC; a scale-down deleted data-a-2, data-a-3"],
+])("renew reports only the claims that have a successor (%#)", (current, result) => {
+  expect(renewalResult([claim(2, "old"), claim(3, "old")], current)).toBe(result);
+});
