@@ -32,7 +32,7 @@ export function clusterEvents(
     ...conditionEvents(before, now),
     ...tlsEvents(before, now),
     ...growthEvents(observation, now),
-    ...decisionEvents(decision, before, now),
+    ...decisionEvents(observation, decision, before, now),
   ];
   return told.map(([reason, note]) => ({ reason, action, note }));
 }
@@ -143,10 +143,11 @@ const TROUBLES = [
   "FinalBackupFailed",
 ] as const satisfies readonly EventReason[];
 
-/** The reasons that a cluster has only when no pod is outdated. */
+/** The reasons that a cluster can have when a rollout has ended with healthy members. */
 const AFTER_ROLLOUT: readonly Decision["reason"][] = ["AsWanted", "ExpandingVolumes", "ExpansionStalled"];
 
 function decisionEvents(
+  { pods }: Observation,
   { reason, message, operation }: Decision,
   before: EtcdClusterStatus,
   now: EtcdClusterStatus,
@@ -156,7 +157,8 @@ function decisionEvents(
   if (beginning) told.push([beginning, message]);
   const trouble = TROUBLES.find((each) => each === reason);
   if (trouble && isNewReason(trouble, before, now)) told.push([trouble, message]);
-  if (before.operation?.type === "Rollout" && operation === undefined && AFTER_ROLLOUT.includes(reason))
+  const isRolledOut = AFTER_ROLLOUT.includes(reason) && pods.every(({ upToDate }) => upToDate);
+  if (before.operation?.type === "Rollout" && operation === undefined && isRolledOut)
     told.push(["RolloutCompleted", "all pods run the current pod template"]);
   return told;
 }
