@@ -130,7 +130,6 @@ export function recoveriesOf(world: World): readonly Happening[] {
  */
 export function endFaults(world: World): World {
   const next = copyWorld(world);
-  const isUnfit = (template: number): boolean => template === TEMPLATES.bad || template === TIGHT_TEMPLATE;
   next.arePodsRefused = false;
   next.refused = isUnfit(world.applied) ? [] : world.refused.filter((key) => isNeedless(world, key));
   next.heldBack = next.refused;
@@ -138,6 +137,8 @@ export function endFaults(world: World): World {
   if (isUnfit(next.template)) next.template = TEMPLATES.first;
   return next;
 }
+
+const isUnfit = (template: number): boolean => template === TEMPLATES.bad || template === TIGHT_TEMPLATE;
 
 /** A restore in place cannot be without the template: it says whose data a pod is for. */
 function isNeedless({ restore, recovery, latched, appliedLife }: World, refusal: string): boolean {

@@ -73,17 +73,17 @@ describe("limits that the data or the volumes do not fit", () => {
   });
 });
 
+const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
+const quota = (requested: string, used: string, limited: string) =>
+  `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
+
+function refuse(refused: string, message: string | undefined, status = 403): void {
+  const fault = status === 403 ? { kind: "Forbidden" } : { kind: "Unavailable", isSent: true };
+  simulation.kube.refuse = ({ verb, kind }) =>
+    verb === "dry-run" && kind === refused && message ? new KubeError(fault, message, { status }) : undefined;
+}
+
 describe("the dry run of a replacement", () => {
-  const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
-  const quota = (requested: string, used: string, limited: string) =>
-    `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
-
-  function refuse(refused: string, message: string | undefined, status = 403): void {
-    const fault = status === 403 ? { kind: "Forbidden" } : { kind: "Unavailable", isSent: true };
-    simulation.kube.refuse = ({ verb, kind }) =>
-      verb === "dry-run" && kind === refused && message ? new KubeError(fault, message, { status }) : undefined;
-  }
-
   test.each([
     ["a LimitRange", LIMIT_RANGE, 403],
     ["a webhook that is down", "failed calling webhook", 500],

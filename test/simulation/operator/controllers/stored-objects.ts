@@ -15,7 +15,6 @@ export const RESOURCES = {
   statefulSets: "apps/v1/statefulsets",
   deployments: "apps/v1/deployments",
   jobs: "batch/v1/jobs",
-  events: "events.k8s.io/v1/events",
   pods: "v1/pods",
   claims: "v1/persistentvolumeclaims",
   services: "v1/services",
@@ -27,8 +26,11 @@ export const RESOURCES = {
   disruptionBudgets: "policy/v1/poddisruptionbudgets",
 } as const;
 
+/** Events record how a state came about, so they are not part of it. */
+const WITH_EVENTS = { ...RESOURCES, events: "events.k8s.io/v1/events" } as const;
+
 /** One of these kinds. */
-export type Resource = keyof typeof RESOURCES;
+export type Resource = keyof typeof WITH_EVENTS;
 
 /** What users, controllers of Kubernetes and kubelets do to objects: the operator is none of them. */
 export class StoredObjects {
@@ -39,7 +41,7 @@ export class StoredObjects {
   }
 
   list(kind: Resource): readonly StoredObject[] {
-    return this.store.list({ resource: RESOURCES[kind], namespace: NAMESPACE });
+    return this.store.list({ resource: WITH_EVENTS[kind], namespace: NAMESPACE });
   }
 
   find(kind: Resource, name: string): StoredObject | undefined {
@@ -72,7 +74,7 @@ export class StoredObjects {
 }
 
 function targetOf(kind: Resource, name: string): Target {
-  const resource = RESOURCES[kind];
+  const resource = WITH_EVENTS[kind];
   const apiVersion = resource.slice(0, resource.lastIndexOf("/"));
   return { resource, apiVersion, namespace: NAMESPACE, name, subresource: undefined };
 }
