@@ -124,7 +124,7 @@ export class Nature {
       this.warn(name, "ProvisioningFailed", `storageclass.storage.k8s.io "${BAD_CLASS}" not found`);
       return;
     }
-    const { storage: asked } = spec.resources.requests;
+    const asked = spec.resources?.requests.storage ?? "1Gi";
     const storage = quantityValue(asked) < quantityValue(this.smallestVolume) ? this.smallestVolume : asked;
     this.#objects.setStatus("claims", name, { phase: "Bound", capacity: { storage } });
   }
@@ -139,7 +139,7 @@ export class Nature {
 
   #expandClaims(): string | undefined {
     for (const { metadata, spec, status } of this.#objects.list("claims")) {
-      const { storage } = spec.resources.requests;
+      const storage = spec.resources?.requests.storage;
       const isSmall = status?.capacity && quantityValue(status.capacity.storage) < quantityValue(storage);
       if (!isSmall || spec.storageClassName === RIGID_CLASS) continue;
       this.#objects.setStatus("claims", metadata.name, { capacity: { storage } });
