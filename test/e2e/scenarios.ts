@@ -17,6 +17,7 @@ import { evictOneOfTwo } from "./scenarios/evict-one-of-two.ts";
 import { followRunbooks } from "./scenarios/follow-runbooks.ts";
 import { foreignObjects } from "./scenarios/foreign-objects.ts";
 import { forbidParallelBackups } from "./scenarios/forbid-parallel-backups.ts";
+import { healArchive } from "./scenarios/heal-archive.ts";
 import { hibernateAndResume } from "./scenarios/hibernate-and-resume.ts";
 import { issuer } from "./scenarios/issuer.ts";
 import { keepLast } from "./scenarios/keep-last.ts";
@@ -119,6 +120,7 @@ export const ALL: readonly Scenario[] = [
   apiServerDown,
   restoreInPlace,
   pointInTime,
+  healArchive,
   rehearseRestores,
   importEtcd,
   importOverTls,

@@ -1,7 +1,8 @@
-import { PutObjectCommand, S3Client } from "@aws-sdk/client-s3";
+import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { generateIdentity } from "age-encryption";
 import { waitUntil } from "../../support/wait-until.ts";
 import { condition } from "../harness/cluster-under-test.ts";
+import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 export const rehearseRestores: Scenario = {
@@ -73,12 +74,6 @@ export const rehearseRestores: Scenario = {
 };
 
 async function damage(test, Key) {
-  const endpoint = `http://${await test.kubectl("get", "pod", "s3", "-o=jsonpath={.status.podIP}")}:7070`;
-  const s3 = new S3Client({
-    endpoint,
-    region: "us-east-1",
-    forcePathStyle: true,
-    credentials: { accessKeyId: "demo", secretAccessKey: "demo-secret" },
-  });
+  const s3 = await s3Client(test);
   await s3.send(new PutObjectCommand({ Bucket: "backups", Key, Body: "something else" })).finally(() => s3.destroy());
 }

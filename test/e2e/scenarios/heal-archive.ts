@@ -1,0 +1,152 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
+import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
+import { nodeName } from "../../../tools/kubernetes/places.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { condition } from "../harness/cluster-under-test.ts";
+import { EtcdClients } from "../harness/etcd-clients.ts";
+import { plugin } from "../harness/plugin.ts";
+import { s3Client } from "../harness/s3-server.ts";
+import type { Scenario } from "../harness/scenario.ts";
+import { AppendingClient, readAppended } from "../observer/appending-client.ts";
+
+const WAIT = { timeoutMs: 240_000, everyMs: 500 };
+
+export const healArchive: Scenario = {
+  id: "archive-gap",
+  title:
+    "an archive heals after losing two segments, and a restore in place is reversed to the last acknowledged write",
+  needsS3: true,
+  run: async (test) => {
+    const cluster = await test.createCluster("x", { replicas: 3 }, { writesPerSecond: 0 });
+    await cluster.settled(3);
+    await test.judge(cluster);
+    const [{ volumeFreeBytes }] = (await cluster.status()).members;
+    test.check(
+      volumeFreeBytes > 0,
+      `the status has the ${volumeFreeBytes} free bytes that a restore is checked against`,
+    );
+    const clients = new EtcdClients();
+    if (!test.isPlain) clients.callWith(await test.certificate("x-connection", "x-client"));
+    const members = async () => (await cluster.pods()).map(({ status }) => clients.of(status.podIP));
+    // It writes to each of these members for as long as that member answers.
+    const former = await members();
+    const writer = new AppendingClient({ perSecond: 60, endpoints: () => former });
+    writer.start();
+    try {
+      const spec = { clusterRef: { name: "x" }, storeRef: { name: "s3" }, schedule: "@yearly" };
+      await test.applyKvorum("EtcdBackupSchedule", "h", { ...spec, archive: { period: "3s" } });
+      await archiving(test);
+      await loseTwoSegments(test);
+      await test.applyKvorum("EtcdBackupSchedule", "h", {
+        ...spec,
+        archive: { period: "3s" },
+        rehearsal: { schedule: "@yearly" },
+      });
+      const { conditions } = await scheduleUntil(test, "it has rehearsed", (status) => status.rehearsal?.jobUID);
+      const { status, message } = condition(conditions, "Restorable");
+      test.check(status === "True" && message.includes("rebuild"), `the rehearsal checks the archive: ${message}`);
+      await refuseUnplaceableRestore(test, cluster);
+
+      const { time } = (await archiving(test)).archive;
+      const restored = await restoreInPlace(test, time);
+      await writer.stop();
+      const last = Math.max(...writer.writes.map(({ revision }) => revision));
+      const kept = await readAppended((await members())[0]);
+      const target = Math.max(...[...kept.values()].map(({ modRevision }) => modRevision));
+      const isExact = writer.writes.every(({ key, revision }) => kept.has(key) === revision <= target);
+      test.check(isExact && target < last, `it has the writes up to revision ${target}, and none up to ${last}`);
+      const archived = Number(/previous data up to revision (\d+)$/m.exec(restored)?.[1]);
+      test.check(archived >= last, `the archive has revision ${archived}, and the last acknowledged one is ${last}`);
+      await archiving(test);
+      const { stderr } = await plugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
+      test.check(stderr.includes("--into past"), `an undo to a time before the restore names the way: ${stderr}`);
+
+      await restoreInPlace(test, last);
+      const found = await readAppended((await members())[0]);
+      const lost = writer.writes.filter(({ key, revision }) => found.get(key)?.modRevision !== revision);
+      test.check(
+        lost.length === 0,
+        `the reversal has lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
+      );
+    } finally {
+      await writer.stop();
+      clients.close();
+    }
+  },
+};
+
+function scheduleUntil(test, what, isSo) {
+  const poll = async () => {
+    const { status = {} } = JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json"));
+    return isSo(status) ? status : undefined;
+  };
+  return waitUntil(what, poll, WAIT);
+}
+
+function archiving(test) {
+  return scheduleUntil(test, "it archives", ({ conditions }) => condition(conditions, "Archiving")?.status === "True");
+}
+
+async function loseTwoSegments(test) {
+  await sleep(12_000);
+  const s3 = await s3Client(test);
+  const { Contents } = await s3.send(new ListObjectsV2Command({ Bucket: "backups" }));
+  const segments = Contents.flatMap(({ Key }) => {
+    const span = parseSegmentKey(Key.slice(Key.indexOf("_archive/")))?.span;
+    return span && span.first <= span.last ? [{ Key, ...span }] : [];
+  });
+  const lost = segments.slice(-3, -1);
+  for (const { Key } of lost) await s3.send(new DeleteObjectCommand({ Bucket: "backups", Key }));
+  s3.destroy();
+  const startMs = Date.now();
+  const gap = `revisions ${lost[0].first} to ${lost[1].last}`;
+  const broken = await scheduleUntil(test, "it notices", ({ archive }) => archive.lastGap === gap);
+  const { status, message } = condition(broken.conditions, "Archiving");
+  test.check(
+    status === "False" && broken.archive.revision === lost[0].first - 1,
+    `after ${Math.round((Date.now() - startMs) / 1000)} s the window ends before ${gap}: ${message}`,
+  );
+  const { archive } = await archiving(test);
+  test.check(
+    archive.revision > lost[1].last && archive.recoverableFrom > broken.archive.time,
+    `after ${Math.round((Date.now() - startMs) / 1000)} s a new window runs from ${archive.recoverableFrom}`,
+  );
+  const event = await test.kubectl("get", "events", "--field-selector=reason=ArchiveGap", "-o=jsonpath={..message}");
+  test.check(event.includes(gap), `the event ArchiveGap says: ${event}`);
+  const inside = new Date(lost[0].timeMs).toISOString();
+  const { code, stderr } = await plugin(test, ["restore", "x", `--to=${inside}`, "--into=never"]);
+  test.check(
+    code === 1 && stderr.includes(broken.archive.time),
+    `a time in the gap is refused: ${stderr.trim().split("\n").at(-1)}`,
+  );
+}
+
+/** With another host name, the node fits no member's volume. Running pods are not affected. */
+async function refuseUnplaceableRestore(test, cluster) {
+  const label = (name) => test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
+  const uids = async () =>
+    (await cluster.pods()).map(({ metadata }) => metadata.deletionTimestamp ?? metadata.uid).join();
+  const before = await uids();
+  await label("elsewhere");
+  try {
+    const source = { latest: { storeRef: { name: "s3" } } };
+    await test.applyKvorum("EtcdRestore", "unplaceable", { clusterName: "x", inPlace: true, source });
+    const poll = async () => {
+      const message = await test.kubectl("get", "etcdrestore", "unplaceable", "-o=jsonpath={.status.message}");
+      return message.includes("cannot be scheduled") ? message : undefined;
+    };
+    const message = await waitUntil("the restore waits for a node", poll, WAIT);
+    test.check(message.includes("data-x-0") && (await uids()) === before, `no member stops: ${message}`);
+    await test.kubectl("delete", "etcdrestore", "unplaceable", "--cascade=foreground");
+  } finally {
+    await label(nodeName);
+  }
+}
+
+async function restoreInPlace(test, point) {
+  const { code, stdout, text } = await plugin(test, ["restore", "x", `--to=${point}`, "--in-place", "--yes"]);
+  if (code !== 0) throw new Error(`the restore to ${point} failed:${text}`);
+  test.check(/x is restored/.test(stdout), `restored in place to ${point}: ${stdout.trim()}`);
+  return stdout;
+}
