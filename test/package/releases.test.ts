@@ -1,17 +1,21 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { hexId } from "../../server/base/ids.ts";
+import { KV } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import type { ClusterMember } from "../support/cluster.ts";
 import { HandOperator } from "../support/hand-operator.ts";
+import { atEnd } from "../support/lifetime.ts";
 import { tempFolder } from "../support/temp-folder.ts";
 import { builtRelease } from "../integration/promises/built-release.ts";
 import { interfacesOf, listFile } from "../integration/promises/interfaces.ts";
 import { CLUSTER_UID, foundedPod, killAtEnd, podCluster, runningMember } from "../integration/promises/members.ts";
 import { RELEASES } from "../integration/promises/releases.ts";
-import { contentsOf, writeSample } from "../integration/promises/sample-data.ts";
+import { contentsOf, EVERY_KEY, writeSample } from "../integration/promises/sample-data.ts";
 
 /** `npm run verify -- promises`: builds every release, and runs it on the same data as the current build. */
 
@@ -84,6 +88,47 @@ function dataOpens(writer: () => string, reader: () => string, isReversible: boo
   });
 }
 
+async function expectArchiveRebuilds(writer: string, reader: string): Promise<void> {
+  const member = await runningMember(writer, tempFolder(), ...FLAGS);
+  const [store, restored] = [tempFolder(), tempFolder()];
+  const clusterId = hexId((await member.client.status()).header?.clusterId ?? 0n);
+  const common = [`--store=file://${store}`, "--cluster-uid=uid", `--cluster-id=${clusterId}`];
+  const settings = ["--namespace=ns", "--cluster=x", "--period=1s", "--keep=1h", "--port=0"];
+  const args = ["archive", ...common, ...settings, `--endpoint=${member.clientUrl}`];
+  const archiver = spawn(join(writer, "dist/bin/kvorum-operator"), args, { stdio: "ignore" });
+  atEnd(() => archiver.kill("SIGKILL"));
+  const hasSegment = (part: string) =>
+    readdirSync(store, { recursive: true }).some((name) => name.includes(part) && name.endsWith(".seg"));
+  await expect.poll(() => hasSegment(""), { timeout: 60_000 }).toBe(true);
+  const upload = (root: string, key: string, ...source: string[]) =>
+    run(
+      root,
+      "kvorum-operator",
+      "backup-upload",
+      ...common,
+      `--key=${key}`,
+      `--backup=${key.split("/")[3]}`,
+      `--result-file=${join(restored, "result")}`,
+      ...source,
+    );
+  upload(
+    writer,
+    "ns/x/uid/base/snapshot.db",
+    `--endpoint=${member.clientUrl}`,
+    `--peer-port=${new URL(member.peerUrl).port}`,
+  );
+  await writeSample(member.client, "archived");
+  const { header, kvs } = await member.client.call(KV.method.range, EVERY_KEY);
+  await expect.poll(() => hasSegment(`-${String(header.revision).padStart(16, "0")}-`), { timeout: 60_000 }).toBe(true);
+  archiver.kill();
+  await once(archiver, "exit");
+  const key = "ns/x/from-archive/rebuilt/snapshot.db";
+  upload(reader, key, "--from-archive={}", "--cluster-uid=from-archive");
+  run(reader, "etcdutl", "snapshot", "restore", join(store, key), `--data-dir=${join(restored, "data")}`);
+  const copy = await runningMember(reader, restored, ...FLAGS);
+  expect((await copy.client.call(KV.method.range, EVERY_KEY)).kvs).toEqual(kvs);
+}
+
 describe.each(RELEASES)("release $name", (release) => {
   const [released, current] = [(): string => builtRelease(release), (): string => repositoryRoot];
   beforeAll(() => void released(), BUILD_TIMEOUT_MS);
@@ -101,6 +146,10 @@ describe.each(RELEASES)("release $name", (release) => {
   });
 
   describe("writes data that the current build opens:", () => dataOpens(released, current, release.opensCurrentData));
+  if (release.hasArchive) {
+    test("writes an archive that the current build rebuilds", () => expectArchiveRebuilds(released(), current()));
+    test("rebuilds an archive that the current build writes", () => expectArchiveRebuilds(current(), released()));
+  }
   if (release.opensCurrentData)
     describe("opens data that the current build writes:", () => dataOpens(current, released, true));
 });

@@ -7,6 +7,8 @@ export interface Release {
   readonly install: "ci" | "install";
   /** Whether a user can roll back to it: it must open the data dirs that the current code writes. */
   readonly opensCurrentData: boolean;
+  /** Whether it has an archiver. */
+  readonly hasArchive?: boolean;
 }
 
 /** Oldest first. After adding one, record its interfaces: `npm run suite -- files test/package/releases --update`. */
@@ -14,4 +16,11 @@ export const RELEASES: readonly Release[] = [
   // `npm ci` refuses this commit's lock file.
   { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },
   { name: "719ebaf0", commit: "719ebaf0b804b789bb936e8daa35907250cc12e1", install: "ci", opensCurrentData: true },
+  {
+    name: "99b85943",
+    commit: "99b85943dc3af184cc980ef2368008acc9ac0768",
+    install: "ci",
+    opensCurrentData: true,
+    hasArchive: true,
+  },
 ];

@@ -2,7 +2,7 @@ import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.j
 import type { EtcdClient } from "../../support/etcd-client.ts";
 
 const TIMEOUT_MS = 60_000;
-const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
+export const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
 
 /** Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` keeps several rounds apart. */
 export async function writeSample(client: EtcdClient, name: string): Promise<void> {
