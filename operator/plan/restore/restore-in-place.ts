@@ -1,5 +1,5 @@
 import { lifeAfter, lifeOf } from "../../types/cluster-life.ts";
-import { isTrue } from "../../types/condition.ts";
+import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { restoreSpaceBytes } from "../../types/restore-space.ts";
@@ -116,5 +116,7 @@ function obstacleOf({ spec, status }: EtcdCluster): string | undefined {
   if (spec.paused) return "the cluster is paused; set spec.paused to false";
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
   if (status?.restoring) return "another restore into the cluster is in progress";
+  const ready = findCondition(status?.conditions, "Ready");
+  if (ready?.reason === "RolloutBlocked") return ready.message;
   return status?.clusterID === undefined ? "the cluster is not bootstrapped yet" : undefined;
 }

@@ -66,6 +66,12 @@ test("an open segment takes only whole revisions without a hole, and only the ma
   });
 });
 
+test("the marks of a segment without rows are in the next one too", () => {
+  const open = new OpenSegment(6, [[1000, 5]]);
+  const sealedAt = (timeMs) => (open.mark([timeMs, 6]), open.seal().marks.map(([ms]) => ms));
+  expect([2000, 9000, 60_000].map(sealedAt).at(-1)).toEqual([1000, 2000, 60_000]);
+});
+
 const HOUR = 3_600_000;
 const segment = (first, last, hour) => ({ first, last, timeMs: hour * HOUR, key: `/c1/${first}-${last}-${hour}` });
 const base = (revision, hour) => {

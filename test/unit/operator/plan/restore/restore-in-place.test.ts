@@ -68,3 +68,15 @@ test.each([
   });
   expect(decided).toMatchObject(step);
 });
+
+test("a restore that waits because the new pod would be rejected quotes the cluster", () => {
+  const seen = observation(false);
+  const conditions = [
+    { type: "Ready", status: "False", reason: "RolloutBlocked", message: "the API server would reject x-0" },
+  ];
+  const cluster = { ...seen.cluster, status: { ...seen.cluster.status, conditions } };
+  expect(restoreInPlace({ ...seen, cluster })).toMatchObject({
+    reason: "ClusterNotReady",
+    message: expect.stringContaining("the API server would reject x-0"),
+  });
+});
