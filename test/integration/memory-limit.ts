@@ -39,6 +39,7 @@ const KEYS_PER_TXN = 100;
 const WRITERS = 4;
 const TIMEOUT_MS = 120_000;
 const VALUE = new Uint8Array(64);
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
@@ -100,19 +101,24 @@ async function maintain(member: ClusterMember): Promise<void> {
   const { client } = member;
   for await (const _ of client.stream(Maintenance.method.snapshot, {}));
   await passed(member, "the member sends a snapshot");
-  const list = await client.range({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }, TIMEOUT_MS).then(
-    () => "serves",
-    (error: unknown) => {
-      if ((error as ServiceError).code !== status.RESOURCE_EXHAUSTED) throw error;
-      return "refuses";
-    },
-  );
-  await passed(member, `the member ${list} a list of all keys`);
+  let limit = Number((await client.range({ ...ALL_KEYS, countOnly: true }, TIMEOUT_MS)).count);
+  while (!(await servesList(member, limit))) limit = Math.floor(limit * 0.8);
+  await passed(member, `the member serves a list of ${limit} keys, and refuses larger ones`);
   const { header } = await client.status();
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
   await passed(member, "the member compacts");
   await client.call(Maintenance.method.defragment, {}, TIMEOUT_MS);
   await passed(member, "the member defragments");
+}
+
+async function servesList({ client }: ClusterMember, limit: number): Promise<boolean> {
+  try {
+    await client.range({ ...ALL_KEYS, limit: BigInt(limit) }, TIMEOUT_MS);
+    return true;
+  } catch (error) {
+    if ((error as ServiceError).code !== status.RESOURCE_EXHAUSTED) throw error;
+    return false;
+  }
 }
 
 async function withMember(mib: number, run: (member: ClusterMember) => Promise<void>): Promise<void> {

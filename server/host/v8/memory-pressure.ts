@@ -6,10 +6,10 @@ const MIB = 1024 * 1024;
 const HEADROOM_SHARE = 1 / 10;
 const MIN_HEADROOM_BYTES = 56 * MIB;
 const POLL_MS = 20;
-/** While less than half of the threshold is in use. */
+/** While the threshold is further away than the least headroom. */
 const RELAXED_POLL_MS = 200;
-/** After a collection, the next one waits this many times as long as it took. */
-const REST_FACTOR = 4;
+/** If a collection frees too little, the next one comes when this part of the remaining memory is used. */
+const STEP_SHARE = 1 / 4;
 
 /**
  * Decides when a process is so close to its memory limit that all garbage must go. V8 schedules collections by the size of
@@ -27,16 +27,17 @@ export class MemoryPressure {
       limitBytes - Math.min(limitBytes / 3, Math.max(MIN_HEADROOM_BYTES, limitBytes * HEADROOM_SHARE));
   }
 
-  /** Whether to collect now. If a collection freed too little, the next one comes when half of the remaining room is used. */
+  /** Whether to collect now. */
   isDue(usedBytes: number): boolean {
     this.#floorBytes = Math.min(this.#floorBytes, usedBytes);
-    if (usedBytes <= Math.max(this.#thresholdBytes, (this.#floorBytes + this.#limitBytes) / 2)) return false;
+    const nextBytes = this.#floorBytes + (this.#limitBytes - this.#floorBytes) * STEP_SHARE;
+    if (usedBytes <= Math.max(this.#thresholdBytes, nextBytes)) return false;
     this.#floorBytes = usedBytes;
     return true;
   }
 
   pollMs(usedBytes: number): number {
-    return usedBytes < this.#thresholdBytes / 2 ? RELAXED_POLL_MS : POLL_MS;
+    return usedBytes < this.#thresholdBytes - MIN_HEADROOM_BYTES ? RELAXED_POLL_MS : POLL_MS;
   }
 }
 
@@ -46,11 +47,9 @@ export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): voi
   const poll = (): void => {
     const usedBytes = anonymousBytes();
     if (usedBytes === undefined) return;
-    const startMs = performance.now();
     // Only this flavor returns the heap's empty pages to the kernel at once.
     if (pressure.isDue(usedBytes)) gc({ type: "major", execution: "sync", flavor: "last-resort" });
-    const restMs = (performance.now() - startMs) * REST_FACTOR;
-    after(Math.max(restMs, pressure.pollMs(usedBytes)), poll, { keepsAlive: false });
+    after(pressure.pollMs(usedBytes), poll, { keepsAlive: false });
   };
   poll();
 }

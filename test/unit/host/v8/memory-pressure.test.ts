@@ -14,8 +14,8 @@ test("garbage is collected only near the limit", () => {
   expect(collections(2048, [1800, 1850])).toEqual([1850]);
 });
 
-test("memory that a collection did not free causes no further one until half of the rest is used", () => {
-  expect(collections(256, [210, 210, 230, 234, 234, 246])).toEqual([210, 234, 246]);
+test("memory that a collection did not free causes no further one until a quarter of the rest is used", () => {
+  expect(collections(256, [210, 210, 221, 222, 222, 231])).toEqual([210, 222, 231]);
 });
 
 test("once memory is free again, the first threshold applies again", () => {
