@@ -1,3 +1,4 @@
+import { existsSync, statSync } from "node:fs";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { systemClock } from "../kube/clock.ts";
 import type { Connection } from "../kube/connection.ts";
@@ -50,9 +51,12 @@ export class Session {
     this.kubectlFlags = kubectlFlags(flags);
   }
 
-  /** Connects through kubectl. Node has no Unix sockets on Windows, so there the plugin reads the kubeconfig itself. */
+  /**
+   * Connects through kubectl. The plugin reads the kubeconfig itself on Windows, where Node has no Unix sockets, and from a
+   * pipe, which can be read only once.
+   */
   static async open(flags: ConnectionFlags, streams: Streams): Promise<Session> {
-    const context = process.platform === "win32" ? undefined : await kubectlContext(flags);
+    const context = process.platform === "win32" || isPipe(flags.kubeconfig) ? undefined : await kubectlContext(flags);
     const connection = await (context
       ? KubectlProxy.start(kubectlFlags(flags), context, streams.stderr)
       : connectWithoutKubectl(flags));
@@ -103,8 +107,13 @@ export class Session {
   }
 }
 
+function isPipe(path: string | undefined): boolean {
+  const stats = path && existsSync(path) ? statSync(path) : undefined;
+  return stats !== undefined && (stats.isFIFO() || stats.isSocket());
+}
+
 async function connectWithoutKubectl({ kubeconfig, context, as, asGroup }: ConnectionFlags): Promise<Connection> {
-  if (as || asGroup) throw new PluginError("--as and --as-group need kubectl: put it on the PATH");
+  if (as || asGroup) throw new PluginError("--as and --as-group need kubectl on the PATH, and a kubeconfig in a file");
   // The library takes a second to load.
   const { kubeconfigConnection } = await import("../kube/kubeconfig-connection.ts");
   return kubeconfigConnection({ ...(kubeconfig && { file: kubeconfig }), ...(context && { context }) });

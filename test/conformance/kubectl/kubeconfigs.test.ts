@@ -174,6 +174,12 @@ test.each([
   });
 });
 
+test("a kubeconfig may come from a pipe", async () => {
+  kubeconfig();
+  const piped = ["bash", "-c", '"$@" --kubeconfig <(cat "$KUBECONFIG")', "bash", ...PLUGIN];
+  expect(await finished(start(piped))).toMatchObject({ code: 0, stdout: expect.stringContaining("ns/x") });
+});
+
 /** A device-code login prints where to go, and waits until the user has been there. */
 const DEVICE_LOGIN = 'printf "Enter code 42: " >&2; until [ -e "$HOME/done" ]; do sleep 0.05; done; TOKEN=device';
 
