@@ -147,8 +147,10 @@ export class Archiver {
         await store.attempt("survey", async (from) => {
           await inventory.listBackups(from);
           if (!isDue) return;
-          if (isListingDue) await inventory.deleteExpired(from, await inventory.listSegments(from), keepMs, signal);
+          const earlier = isListingDue ? await inventory.listSegments(from) : [];
           [surveyedMs, listedMs] = [nowMs, isListingDue ? nowMs : listedMs];
+          // Before every scrub, because another archiver may already have deleted what has expired.
+          await inventory.deleteExpired(from, earlier, keepMs, signal);
           await inventory.scrub(from);
         });
       const { archive, isInterrupted } = this.#archiveState();

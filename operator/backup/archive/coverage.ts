@@ -34,10 +34,17 @@ export function windowsOf(catalog: Catalog): readonly Window[] {
   return windows;
 }
 
-/** The newest backup from which the segments reach a revision. Undefined if no window has the revision. */
-export function baseFor(catalog: Catalog, revision: number): Manifest | undefined {
-  if (!windowsOf(catalog).some(({ first, last }) => first <= revision && revision <= last)) return undefined;
-  return readablePart(catalog).bases.findLast((base) => base.revision <= revision);
+/**
+ * The newest backup from which the segments reach a revision. Undefined if no window has the revision. A change of users
+ * raises no revision, so a backup from after `timeMs` is used only if the window has no other.
+ */
+export function baseFor(catalog: Catalog, revision: number, timeMs = Infinity): Manifest | undefined {
+  const window = windowsOf(catalog).find(({ first, last }) => first <= revision && revision <= last);
+  if (!window) return undefined;
+  const bases = readablePart(catalog).bases.filter(
+    (base) => window.first <= base.revision && base.revision <= revision,
+  );
+  return bases.findLast(({ startedAt }) => Date.parse(startedAt) <= timeMs) ?? bases[0];
 }
 
 /** The segments that lead on from a revision without a gap, up to `until`. Where two archivers overlap, it takes the first. */
@@ -60,6 +67,16 @@ export function chainFrom(
 /** The highest revision of all segments, readable or not. It is 0 without segments. */
 export function lastRevision({ segments }: Pick<Catalog, "segments">): number {
   return segments.reduce((end, { last }) => Math.max(end, last), 0);
+}
+
+/** The time of the latest mark of all segments. It is 0 without one. */
+export function lastMarkMs({ segments }: Pick<Catalog, "segments">): number {
+  return segments.reduce((end, { timeMs }) => Math.max(end, timeMs), 0);
+}
+
+/** The timeline whose segments end last. */
+export function latestOf(catalogs: readonly Catalog[]): Catalog | undefined {
+  return catalogs.toSorted((a, b) => lastMarkMs(b) - lastMarkMs(a))[0];
 }
 
 /** The newest gap between the first and the last revision of a timeline's segments. */

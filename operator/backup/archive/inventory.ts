@@ -1,4 +1,5 @@
 import { encryptionKeys } from "../encryption-keys.ts";
+import { jobErrorOf } from "../job-error.ts";
 import { listBackups, type ListedBackup } from "../list-backups.ts";
 import { backupPrefix, catalogOf, listArchive, type Catalog } from "./catalog.ts";
 import { expiredKeys } from "./expiry.ts";
@@ -25,6 +26,7 @@ export class Inventory {
   readonly #damaged = new Map<string, string>();
   #scrubQueue: StoredSegment[] = [];
   #scrubBytes = 0;
+  #deletionFailure: string | undefined;
   #catalog: Catalog | undefined;
 
   constructor(timeline: Timeline, log: (line: string) => void) {
@@ -75,7 +77,7 @@ export class Inventory {
     return folders.filter((folder) => folder !== own).map((folder) => catalogOf(folder, this.#backups));
   }
 
-  /** Deletes what retention does not keep, in this timeline and in the `earlier` ones. */
+  /** Deletes what retention does not keep, in this timeline and in the `earlier` ones. The next listing finds what is left. */
   async deleteExpired(
     { store }: SegmentStore,
     earlier: readonly Catalog[],
@@ -89,8 +91,16 @@ export class Inventory {
     this.#scrubQueue = this.#scrubQueue.filter(({ key }) => !keys.has(key));
     for (const files of [this.#segments, this.#untimed, this.#damaged]) for (const key of keys) files.delete(key);
     this.#catalog = undefined;
-    this.#log(`deleting ${String(keys.size)} expired files`);
-    for (const key of keys) if (!signal.aborted) await store.delete(key);
+    try {
+      for (const key of keys) if (!signal.aborted) await store.delete(key);
+      this.#log(`deleted ${String(keys.size)} expired files`);
+      this.#deletionFailure = undefined;
+    } catch (error) {
+      // A store with a retention lock refuses deletions, and the archive works all the same.
+      const { code, message } = jobErrorOf(error);
+      if (code !== this.#deletionFailure) this.#log(`cannot delete the expired files: ${message}`);
+      this.#deletionFailure = code;
+    }
   }
 
   /** Reads the next segments back, from the newest to the oldest and then from the newest again. */

@@ -1,6 +1,6 @@
 import { JobError } from "../job-error.ts";
 import type { Catalog } from "./catalog.ts";
-import { baseFor, windowsOf } from "./coverage.ts";
+import { baseFor, latestOf, windowsOf } from "./coverage.ts";
 import type { Mark } from "./segment-format.ts";
 
 /** The refusal of a revision. It names the nearest revisions that can be restored. */
@@ -17,14 +17,15 @@ export function timeNotCovered(
   timeMs: number,
   marks: readonly (readonly [Catalog, Mark])[] = [],
 ): JobError {
-  const windows = catalogs.flatMap(windowsOf);
-  const ends = windows
+  const ends = catalogs
+    .flatMap(windowsOf)
     .flatMap(({ times, untimed }) => (times ? [times, ...untimed] : []))
     .flatMap(({ fromMs, toMs }) => [fromMs, toMs]);
   const marked = marks.flatMap(([catalog, [ms, revision]]) => (baseFor(catalog, revision) ? [ms] : []));
   const times = around([...ends, ...marked], timeMs);
   // The last writes of a window may have no mark yet, and only their revision restores them.
-  const last = times.some((ms) => ms > timeMs) ? [] : windows.slice(-1).map((window) => revisionText(window.last));
+  const latest = times.some((ms) => ms > timeMs) ? undefined : latestOf(catalogs);
+  const last = (latest ? windowsOf(latest).slice(-1) : []).map((window) => revisionText(window.last));
   return refusal(catalogs, why, [...times.map((ms) => new Date(ms).toISOString()), ...last]);
 }
 

@@ -26,13 +26,14 @@ export async function rebuildSnapshot(
   workFolder: string,
 ): Promise<FetchedSnapshot> {
   return avoidingUnreadable(await catalogsOf(from, cluster, target), async (catalogs) =>
-    rebuild(from, await resolveTarget(from, catalogs, target), workFolder),
+    rebuild(from, await resolveTarget(from, catalogs, target), target, workFolder),
   );
 }
 
 async function rebuild(
   from: SegmentStore,
   { base, ...point }: Point & { readonly base: Manifest },
+  target: ArchiveTarget,
   workFolder: string,
 ): Promise<FetchedSnapshot> {
   const { disk, log, now } = from.world;
@@ -44,10 +45,7 @@ async function rebuild(
     const { spooled, authRevision } = await merge(from, point, base, { basePath, rowsPath, workFolder });
     const facts = await snapshotFacts(spooled.file);
     const { memberID: memberId, clusterID: clusterId, clusterUID: clusterUid, serverVersion, etcdVersion } = base;
-    const users =
-      authRevision > facts.authRevision
-        ? ". Users or roles changed after that backup, and the snapshot has the earlier ones"
-        : "";
+    const users = usersText(base, target, Math.max(authRevision, point.authRevision ?? 0) > facts.authRevision);
     const time =
       point.markedMs === undefined ? "" : `, as the cluster was at ${new Date(point.markedMs).toISOString()}`;
     const note = `It was rebuilt from the backup ${base.backupName} and the archive${time}${users}${unreadableText([point.catalog])}`;
@@ -56,6 +54,12 @@ async function rebuild(
   } finally {
     await Promise.all([disk.remove(basePath), disk.remove(rowsPath)]);
   }
+}
+
+function usersText({ startedAt }: Manifest, { time = "" }: ArchiveTarget, haveChanged: boolean): string {
+  if (Date.parse(startedAt) > Date.parse(time))
+    return ". That backup was taken after the target, and the snapshot has its users and roles";
+  return haveChanged ? ". Users or roles changed after that backup, and the snapshot has the earlier ones" : "";
 }
 
 async function catalogsOf(

@@ -1,8 +1,9 @@
+import { must } from "../../../server/base/assert.ts";
 import type { ArchiveTarget } from "../../types/archive-schema.ts";
 import type { Manifest } from "../../types/manifest.ts";
 import { JobError } from "../job-error.ts";
 import { readablePart, type Catalog } from "./catalog.ts";
-import { baseFor, chainFrom, lastRevision } from "./coverage.ts";
+import { baseFor, chainFrom, lastMarkMs, lastRevision, latestOf } from "./coverage.ts";
 import { revisionNotCovered, timeNotCovered } from "./not-covered.ts";
 import { isUntimed, type Mark } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
@@ -17,6 +18,8 @@ export interface Point {
   readonly revision: number;
   /** For a target that is a time: when the archiver read this revision. */
   readonly markedMs?: number;
+  /** For a target that is a time: the revision of the users and roles in the segment with that mark. */
+  readonly authRevision?: number;
 }
 
 /** Finds the revision that a target means, and the backup to start from. It never rounds: it refuses, and names the nearest points. */
@@ -32,7 +35,7 @@ export async function resolveTarget(
       : revision === undefined
         ? newestPoint(catalogs)
         : pointOf(catalogs, revision);
-  const base = baseFor(point.catalog, point.revision);
+  const base = baseFor(point.catalog, point.revision, timeMs);
   if (base) return { ...point, base };
   if (timeMs === undefined) throw revisionNotCovered([point.catalog], point.revision);
   throw timeNotCovered(
@@ -53,10 +56,11 @@ export async function pointAt(from: SegmentStore, catalogs: readonly Catalog[], 
   let marks: readonly Mark[] = [];
   let [before, after]: readonly (Mark | undefined)[] = [];
   for (const segment of [...earlier, ...byTime.filter((each) => each.timeMs >= timeMs).slice(0, LATER_SEGMENTS_MAX)]) {
-    marks = [...marks, ...(await readSegment(from, segment)).header.marks].toSorted((a, b) => a[0] - b[0]);
+    const { header } = await readSegment(from, segment);
+    marks = [...marks, ...header.marks].toSorted((a, b) => a[0] - b[0]);
     [before, after] = [marks.findLast(([ms]) => ms <= timeMs), marks.find(([ms]) => ms >= timeMs)];
     if (before && after && !isUntimed(before, after) && adjoin(segments, before, after))
-      return { catalog, revision: before[1], markedMs: before[0] };
+      return { catalog, revision: before[1], markedMs: before[0], authRevision: header.authRevision };
   }
   const why =
     before && after && !adjoin(segments, before, after)
@@ -73,16 +77,12 @@ function adjoin(segments: readonly StoredSegment[], [, from]: Mark, [, to]: Mark
 
 /** The timeline that has the first segment after a time. */
 function catalogAt(catalogs: readonly Catalog[], timeMs: number): Catalog | undefined {
-  const later = catalogs.filter((catalog) => endMs(catalog) >= timeMs);
+  const later = catalogs.filter((catalog) => lastMarkMs(catalog) >= timeMs);
   const running = later.filter(({ segments }) => segments.some((each) => each.timeMs > 0 && each.timeMs <= timeMs));
   requireOneCluster(running, `were running at ${new Date(timeMs).toISOString()}`, "set fromArchive.clusterUID");
   const nextMs = ({ segments }: Catalog): number =>
     segments.reduce((next, each) => (each.timeMs >= timeMs ? Math.min(next, each.timeMs) : next), Infinity);
   return (running.length > 0 ? running : later).toSorted((a, b) => nextMs(a) - nextMs(b))[0];
-}
-
-function endMs({ segments }: Catalog): number {
-  return segments.reduce((end, { timeMs }) => Math.max(end, timeMs), 0);
 }
 
 function newestRevision(catalog: Catalog): number {
@@ -92,19 +92,26 @@ function newestRevision(catalog: Catalog): number {
 /** A lost cluster may have been created again, empty, and two Kubernetes clusters may share a store. */
 function requireOneCluster(catalogs: readonly Catalog[], what: string, advice: string): void {
   if (new Set(catalogs.map(({ timeline }) => timeline.clusterUid)).size <= 1) return;
-  const ends = catalogs.map((each) => `UID ${each.timeline.clusterUid} until ${new Date(endMs(each)).toISOString()}`);
+  const ends = catalogs.map(
+    (each) => `UID ${each.timeline.clusterUid} until ${new Date(lastMarkMs(each)).toISOString()}`,
+  );
   throw new JobError("TargetNotCovered", `several EtcdClusters of this name ${what} (${ends.join(", ")}): ${advice}`);
 }
 
 function newestPoint(catalogs: readonly Catalog[]): Point {
   requireOneCluster(catalogs, "have an archive", "name a time, or set fromArchive.clusterUID");
-  const catalog = catalogs.reduce((a, b) => (endMs(b) > endMs(a) ? b : a));
+  const catalog = must(latestOf(catalogs), "a cluster without an archive is refused earlier");
   return { catalog, revision: newestRevision(catalog) };
 }
 
-/** A timeline counts even if it has a gap at the revision. Otherwise the gap would select another cluster's data. */
+/**
+ * A timeline counts even if it has a gap at the revision, because the gap would otherwise select another cluster's data.
+ * An ended timeline without any backup does not count.
+ */
 function pointOf(catalogs: readonly Catalog[], revision: number): Point {
+  const latest = latestOf(catalogs);
   const [catalog, ...others] = catalogs.filter((each) => {
+    if (each !== latest && each.bases.length + each.skipped.length === 0) return false;
     const oldest = Math.min((each.segments[0]?.first ?? Infinity) - 1, each.bases[0]?.revision ?? Infinity);
     return oldest <= revision && revision <= newestRevision(each);
   });

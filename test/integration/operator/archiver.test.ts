@@ -2,6 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findLatest } from "../../../operator/backup/find-latest.ts";
+import { StoreError } from "../../../operator/backup/object-store.ts";
 import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
 import { manifestKey } from "../../../operator/types/backup-layout.ts";
 import { ArchivedCluster } from "../../support/archived-cluster.ts";
@@ -185,6 +186,26 @@ test("the time of data that a restore has replaced leads to the commands that br
   await expect(archiver.revisionAt(Date.parse(time))).rejects.toThrow(
     `run "kubectl kvorum restore x --to ${time} --into past", and then undo with --from past`,
   );
+});
+
+test("neither a store that refuses deletions nor another archiver's retention is a problem or a gap", async () => {
+  const own = await start();
+  const lines = [];
+  const { archiver } = await own.startArchiver({ log: (line) => lines.push(line) });
+  const { key } = await own.backUp();
+  await put(own, "a");
+  await own.archived();
+  own.store.delete = () => Promise.reject(new StoreError("AccessDenied", "the object is locked"));
+  await put(own, "b");
+  const revision = await own.archived();
+  await own.backUp();
+  for (const file of [manifestKey(key), key]) rmSync(join(own.root, file));
+  await expect.poll(() => lines).toContain("cannot delete the expired files: the object is locked");
+  for (const segment of await own.segments()) if (segment.last < revision) rmSync(join(own.root, segment.key));
+  const listings = own.store.listings;
+  await expect.poll(() => own.store.listings, { timeout: 20_000 }).toBeGreaterThan(listings + 2);
+  const { archive, problem } = archiver.state();
+  expect([archive.revision, archive.lastGap, problem]).toEqual([revision, undefined, undefined]);
 });
 
 const name = (n) => `p/${String(n).padStart(4, "0")}/${"x".repeat(2000)}`;

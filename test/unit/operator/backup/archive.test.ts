@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { archiveState } from "../../../../operator/backup/archive/archive-state.ts";
-import { lastGap, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
+import { baseFor, lastGap, windowsOf } from "../../../../operator/backup/archive/coverage.ts";
 import { expiredKeys } from "../../../../operator/backup/archive/expiry.ts";
 import { OpenSegment } from "../../../../operator/backup/archive/open-segment.ts";
 import { pointAt, resolveTarget } from "../../../../operator/backup/archive/resolve-target.ts";
@@ -193,4 +193,24 @@ test.each([
 ])("the need to back up users follows from the store and the cluster: %s", (_what, stored, current, cause) => {
   const bases = [{ ...base(5, 0), authRevision: stored }];
   expect(archiveState(catalog({ segments: SEGMENTS.slice(0, 2), bases }), current).backupCause).toEqual(cause);
+});
+
+test("a time gets the users of the backup before it, although a later backup has the same revision", () => {
+  const idle = catalog({ bases: [base(5, 1), base(5, 3)] });
+  expect([0, 2, 4].map((hour) => idle.bases.indexOf(baseFor(idle, 5, hour * HOUR)))).toEqual([0, 0, 1]);
+});
+
+test("a time past the end names the last revision of the current data, in any order of the listing", async () => {
+  const replaced = catalog({ segments: [segment(6, 9, 1)], bases: [base(5, 0)] });
+  const current = catalog({ segments: [segment(106, 109, 3)], bases: [base(105, 2)] });
+  for (const catalogs of [
+    [replaced, current],
+    [current, replaced],
+  ])
+    await expect(pointAt({}, catalogs, 4 * HOUR)).rejects.toThrow(/03:00:00.000Z and revision 109$/);
+});
+
+test("the segments of a deleted cluster without backups do not make a revision ambiguous", async () => {
+  const catalogs = [catalog({ bases: [] }), catalog({ segments: [segment(2, 99, 9)], bases: [base(5, 8)] })];
+  expect((await resolveTarget({}, catalogs, { revision: 12 })).catalog).toBe(catalogs[1]);
 });
