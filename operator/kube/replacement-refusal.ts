@@ -10,12 +10,15 @@ const EXCEEDED_QUOTA = /exceeded quota: \S+, requested: (\S+), used: (\S+), limi
 /** The error of the authorizer, which is about the operator and not about the object. */
 const NOT_AUTHORIZED = /cannot create resource "/;
 
+/** The error for a webhook that declares side effects. The API server does call it for a real object. */
+const NO_DRY_RUN = /admission webhook .* does not support dry run/;
+
 /** How much of a quota's resource the old object uses. */
 export type QuotaUsage = (resource: string) => number;
 
 /**
  * Asks the API server whether it would accept an object once the existing one of the same name is gone. Returns its
- * error if it would not. A dry run that the operator is not authorized to make proves nothing, and counts as accepted.
+ * error if it would not. A dry run that proves nothing about the real object counts as accepted.
  */
 export async function replacementRefusal(
   client: KubeClient,
@@ -29,13 +32,20 @@ export async function replacementRefusal(
   } catch (error) {
     // The API server looks at the name only after validation and admission.
     if (isFault(error, "AlreadyExists")) return undefined;
-    if (isFault(error, "Forbidden"))
-      return NOT_AUTHORIZED.test(error.message) || fitsQuota(error.message, freed) ? undefined : error.message;
-    // An admission webhook that is down causes a server error or a timeout, and would do so for the real object too.
+    if (provesNothing(error)) return undefined;
+    if (isFault(error, "Forbidden")) return fitsQuota(error.message, freed) ? undefined : error.message;
+    // An admission webhook that is down causes a server error, and would do so for the real object too.
     const isServerError = error instanceof KubeError && (error.status ?? 0) >= 500;
     if (isServerError || isFault(error, "Invalid", "Timeout")) return error.message;
     throw error;
   }
+}
+
+function provesNothing(error: unknown): boolean {
+  // Without a status, it is the operator's own timeout. Slow webhooks may still admit the object after that.
+  if (isFault(error, "Timeout")) return error.status === undefined;
+  if (isFault(error, "Forbidden")) return NOT_AUTHORIZED.test(error.message);
+  return isFault(error, "Invalid") && NO_DRY_RUN.test(error.message);
 }
 
 /** Whether the error is about a quota that is exceeded only because the old object still counts against it. */
