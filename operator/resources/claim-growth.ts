@@ -1,4 +1,6 @@
+import { timestamp } from "../types/condition.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
+import { ANNOTATIONS } from "../types/names.ts";
 import { quantityValue } from "../types/quantity.ts";
 import type { ExistingClaim } from "./member-claim.ts";
 import { renewalCause } from "./volume-renewal.ts";
@@ -31,4 +33,9 @@ export function claimGrowth(cluster: EtcdCluster, claim: ClaimSize): ClaimGrowth
   // The API server rounds a fraction of a byte.
   if (capacity >= wanted || Math.abs(current - wanted) < 1) return undefined;
   return { spec: { resources: { requests: { storage: size } } } };
+}
+
+/** Adds the time of the request to the patch, because Kubernetes does not record it. */
+export function datedGrowth(growth: ClaimGrowth, nowMs: number): ClaimGrowth & { readonly metadata: object } {
+  return { ...growth, metadata: { annotations: { [ANNOTATIONS.expansionRequestedAt]: timestamp(nowMs) } } };
 }

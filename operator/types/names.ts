@@ -83,6 +83,8 @@ export const ANNOTATIONS = {
   completedRestores: "kvorum.io/completed-restores",
   /** On a claim: the cluster's `status.autoGrowSize`. */
   autoGrowSize: "kvorum.io/auto-grow-size",
+  /** On a claim: when the operator last requested another size for it, as RFC 3339. */
+  expansionRequestedAt: "kvorum.io/expansion-requested-at",
   /** On a claim and its template: identifies the `spec.storage` that they were made for. */
   claimFingerprint: "kvorum.io/storage-fingerprint",
   /** Set to "true" by a user on a claim: the operator replaces its volume. */

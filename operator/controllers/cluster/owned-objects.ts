@@ -16,6 +16,7 @@ import type { KubeObject } from "../../kube/kube-object.ts";
 import { type ObjectKey, keyText } from "../../kube/object-key.ts";
 import type { ResourceKind } from "../../kube/resource-kind.ts";
 import type { ClusterObject } from "../../plan/cluster/observation.ts";
+import { datedGrowth } from "../../resources/claim-growth.ts";
 import type { WantedCertificate } from "../../resources/cluster-certificates.ts";
 import { podsWithout, type SecretLayout } from "../../resources/member-secrets.ts";
 import type { WantedPart } from "../../resources/wanted-objects.ts";
@@ -91,7 +92,8 @@ export async function applyOwnedObject(world: ControllerWorld, cluster: EtcdClus
     return;
   }
   if (part.kind === "PersistentVolumeClaim" || part.kind === "ClaimRecord") {
-    const patch = part.kind === "ClaimRecord" ? part.patch : part.growth;
+    const patch =
+      part.kind === "ClaimRecord" ? part.patch : part.growth && datedGrowth(part.growth, world.clock.unixMs());
     if (patch) informers.claims.remember(await client.mergePatch(claimKind, place, patch, BRIEFLY));
     return;
   }

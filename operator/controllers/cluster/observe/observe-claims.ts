@@ -2,6 +2,7 @@ import type { Claim } from "../../../plan/cluster/observation.ts";
 import type { Expansion } from "../../../plan/cluster/storage/claim-state.ts";
 import { wantedVolumeSize } from "../../../resources/volume-size.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
+import { ANNOTATIONS } from "../../../types/names.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import type { ControllerWorld } from "../../controller-world.ts";
 import { observedClaim, type ClusterObjects, type StoredClaim } from "../cluster-objects.ts";
@@ -60,7 +61,10 @@ function expansionOf(cluster: EtcdCluster, claim: StoredClaim, events: readonly 
   const report = telling
     ? quoted(telling.type, telling.message)
     : eventReport(events.filter(({ reason = "" }) => ABOUT_EXPANSION.test(reason)));
-  const times = conditions.map(({ lastTransitionTime }) => new Date(lastTransitionTime ?? 0).getTime());
+  const requestedAt = claim.metadata.annotations?.[ANNOTATIONS.expansionRequestedAt];
+  const times = [requestedAt, ...conditions.map(({ lastTransitionTime }) => lastTransitionTime)]
+    .map((time) => new Date(time ?? 0).getTime())
+    .filter((timeMs) => timeMs > 0);
   return {
     wantedSize,
     stage: error ? "Failed" : pending ? "FileSystemPending" : "Requested",

@@ -25,7 +25,7 @@ export function awaitExpansion(observation: Observation): Decision | undefined {
     : { step, reason: "ExpandingVolumes", message: `waiting for the volumes to expand: ${states.join("; ")}` };
 }
 
-/** A claim does not record when its request changed, but the cluster has not been Ready since then. */
+/** A request that the operator did not make has no time, but the cluster has not been Ready since then. */
 function isStalled({ nowMs, latched }: Observation, { stage, sinceMs = 0 }: Expansion): boolean {
   if (stage === "Unrequested") return false;
   return stage === "Failed" || nowMs - Math.max(sinceMs, latched.unreadySinceMs ?? nowMs) >= STALLED_AFTER_MS;

@@ -17,7 +17,7 @@ export interface Expansion {
    * - Failed: the claim's status reports an error.
    */
   readonly stage: "Unrequested" | "Requested" | "FileSystemPending" | "Failed";
-  /** When the claim's resize conditions last changed. */
+  /** When the operator requested the size, or when the claim's resize conditions last changed if that is later. */
   readonly sinceMs?: number;
   /** What the claim's conditions and events say about it. */
   readonly report?: string;

@@ -55,6 +55,17 @@ describe("an expansion that the provider does not perform", () => {
     expect([stateOf("Ready"), simulation.nature.everPods]).toEqual(["True ClusterAvailable", 1]);
   });
 
+  test("stalls five minutes after its request, even if the cluster was not Ready before", async () => {
+    await healthyCluster(simulation, RIGID);
+    simulation.members.space.store(50 * MEBIBYTE);
+    await simulation.lives({ server: { quotaBackendBytes: "16Mi" } });
+    await simulation.after(TEN_MINUTES_IN_DAYS);
+    await simulation.lives({ server: { quotaBackendBytes: null }, storage: { size: "1Gi" } });
+    expect(stateOf("Ready")).toBe("False ExpandingVolumes");
+    await simulation.after(TEN_MINUTES_IN_DAYS);
+    expect(stateOf("Ready")).toBe("False ExpansionStalled");
+  });
+
   test("stalls at once if the claim has an error, and a corrected size reaches the claim", async () => {
     await healthyCluster(simulation, RIGID);
     await simulation.lives({ storage: { size: "20Ti" } });
