@@ -231,8 +231,8 @@ export interface Seed {
   readonly started: boolean;
 }
 
-/** The cluster's StatefulSet. */
-export interface StatefulSet {
+/** The cluster's StatefulSet, with the limits in its pod template. */
+export interface StatefulSet extends MemberLimits {
   /** `spec.replicas`. */
   readonly replicas: number;
   /**
@@ -243,8 +243,6 @@ export interface StatefulSet {
   readonly isFormer?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
-  /** The quota in its pod template. */
-  readonly quotaBytes?: number;
   /** The limits in the pod template that the spec asks for, if that is another one. */
   readonly wantedLimits?: MemberLimits;
   /** Whether it is being deleted without its pods. */
@@ -258,7 +256,7 @@ export interface StatefulSet {
 /** The settings of a pod template that limit a member's data. */
 export interface MemberLimits {
   readonly quotaBytes?: number;
-  /** The container's memory limit, if it is lower than in the StatefulSet's current template. */
+  /** The container's memory limit, if it is lower than that of a running member. */
   readonly lowerMemoryBytes?: number;
 }
 

@@ -5,6 +5,7 @@ import { readyPodsToKeep } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
 import type { Step } from "../../../plan/cluster/step.ts";
+import type { TemplateChange } from "../../../resources/template-change.ts";
 import type { WantedPart } from "../../../resources/wanted-objects.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
@@ -27,7 +28,7 @@ import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
 import { observeTakeOver } from "./observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
-import { observeLimits } from "./observe-limits.ts";
+import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
 import { withDryRuns } from "./with-dry-runs.ts";
 import { observeOutside } from "./observe-outside.ts";
 import { observeRecovery } from "./observe-recovery.ts";
@@ -82,7 +83,9 @@ export async function observeCluster(
   const filling = await observeSeedRestore(world, cluster);
   const replacement = observeReplacement(world, cluster);
   const recovery = observeRecovery(world, cluster, objects);
-  const change = objects.statefulSet && observeTemplate(world, withAuth(cluster, auth), objects.statefulSet, objects);
+  const changeFor = (wanted: EtcdCluster): TemplateChange | undefined =>
+    objects.statefulSet && observeTemplate(world, withAuth(wanted, auth), objects.statefulSet, objects);
+  const change = changeFor(cluster);
   const trouble = await podCreationTrouble(world, objects.statefulSet, looks.length);
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstUncertified);
   const nowMs = world.clock.unixMs();
@@ -92,13 +95,10 @@ export async function observeCluster(
   const restricted = isRestricted(world, cluster, objects.statefulSet, objects.claims);
   const outside = observeOutside(world, cluster, objects);
   const tls = observedTls(world, cluster, objects);
-  const parts = desiredObjects(world, cluster, objects, {
-    change,
-    minAvailable,
-    isRestricted: restricted,
-    outside,
-    tlsMode: tls.mode,
-  });
+  const safe = withoutUncheckedLimits(cluster, objects, change, { pods, members, trouble });
+  const inputs = { minAvailable, isRestricted: restricted, outside, tlsMode: tls.mode };
+  const safeChange = safe === cluster ? change : changeFor(safe);
+  const parts = desiredObjects(world, safe, objects, { ...inputs, change: safeChange });
   const partStates = parts.map((part) => observeOwnedObject(world, cluster, part, objects.secrets.layout));
   const observation: Observation = {
     nowMs,
@@ -114,7 +114,7 @@ export async function observeCluster(
     statefulSet: statefulSet && {
       ...statefulSet,
       ...claimTemplateState(cluster, objects),
-      ...observeLimits(cluster, objects, change),
+      ...observeLimits(cluster, objects, pods, change),
       ...(trouble !== undefined && { trouble }),
     },
     pods,

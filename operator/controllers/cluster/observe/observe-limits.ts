@@ -1,26 +1,84 @@
-import type { StatefulSet } from "../../../plan/cluster/observation.ts";
+import type { MemberLimits, Observation, Pod, StatefulSet } from "../../../plan/cluster/observation.ts";
 import { quotaBytes, quotaOf } from "../../../resources/server-arguments.ts";
 import type { TemplateChange } from "../../../resources/template-change.ts";
+import { wasFounded } from "../../../types/cluster-life.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import { quantityValue } from "../../../types/quantity.ts";
-import type { ClusterObjects } from "../cluster-objects.ts";
+import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 
 /** The limits on the members' data in the StatefulSet's pod template, and in the one that the spec asks for. */
 export function observeLimits(
   { spec }: EtcdCluster,
-  { statefulSet }: ClusterObjects,
+  objects: ClusterObjects,
+  pods: readonly Pod[],
   change: TemplateChange | undefined,
-): Pick<StatefulSet, "quotaBytes" | "wantedLimits"> {
-  const container = statefulSet?.spec?.template.spec?.containers[0];
-  const appliedBytes = quotaOf(container?.command ?? []);
-  const applied = appliedBytes === undefined ? {} : { quotaBytes: appliedBytes };
+): Pick<StatefulSet, keyof MemberLimits | "wantedLimits"> {
+  const running = objects.pods.filter(({ pod }) => {
+    return pods.some(({ uid, process }) => uid === pod.metadata.uid && process.kind === "Running");
+  });
+  const ifLower = (limit: Quantity): MemberLimits =>
+    running.some(({ pod }) => bytesOf(limit) < bytesOf(limitsOf(pod).memory))
+      ? { lowerMemoryBytes: bytesOf(limit) }
+      : {};
+  const { quota, memory } = limitsOf(objects.statefulSet?.spec?.template);
+  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...ifLower(memory) };
   if (!change || change.by === "None") return applied;
-  const memoryBytes = bytesOf(spec.resources?.limits?.["memory"]);
-  const isLower = memoryBytes < bytesOf(container?.resources?.limits?.["memory"]);
-  const memory = isLower ? { lowerMemoryBytes: memoryBytes } : {};
-  return { ...applied, wantedLimits: { quotaBytes: quotaBytes(spec, change.settled.quota), ...memory } };
+  const wantedMemory = ifLower(spec.resources?.limits?.["memory"]);
+  return { ...applied, wantedLimits: { quotaBytes: quotaBytes(spec, change.settled.quota), ...wantedMemory } };
 }
 
-function bytesOf(limit: number | string | undefined): number {
+/** What the operator sees of a cluster's members. `trouble` says why the StatefulSet cannot create a pod. */
+type MemberState = Pick<Observation, "pods" | "members"> & { readonly trouble: string | undefined };
+
+/**
+ * The cluster that the pod template is made from. While the members' sizes are unknown, it has the template's quota and
+ * memory limit in place of lower ones. Every other change goes through, because it may be a repair or a restore.
+ */
+export function withoutUncheckedLimits(
+  cluster: EtcdCluster,
+  { statefulSet }: ClusterObjects,
+  change: TemplateChange | undefined,
+  state: MemberState,
+): EtcdCluster {
+  if (change?.by !== "Spec" || !wasFounded(cluster) || areSizesKnown(cluster, state)) return cluster;
+  const { spec } = cluster;
+  const { quota = 0, memory } = limitsOf(statefulSet?.spec?.template);
+  const { memory: wantedMemory, ...otherLimits } = spec.resources?.limits ?? {};
+  const keepsQuota = quotaBytes(spec, change.settled.quota) < quota;
+  const keepsMemory = bytesOf(wantedMemory) < bytesOf(memory) && !mayNeedLessMemory(state);
+  if (!keepsQuota && !keepsMemory) return cluster;
+  const limits = { ...otherLimits, ...(memory !== undefined && { memory }) };
+  const kept = {
+    ...(keepsQuota && { server: { ...spec.server, quotaBackendBytes: String(quota) } }),
+    ...(keepsMemory && { resources: { ...spec.resources, limits } }),
+  };
+  // The template must not record the spec's generation as its source, or the rest would count as an operator upgrade.
+  const metadata = { ...cluster.metadata, generation: -(cluster.metadata.generation ?? 0) };
+  return { ...cluster, metadata, spec: { ...spec, ...kept } };
+}
+
+function areSizesKnown({ status }: EtcdCluster, { pods, members }: MemberState): boolean {
+  return (
+    members !== undefined &&
+    pods.some(({ process }) => process.kind === "Running" && process.clusterId === status?.clusterID)
+  );
+}
+
+/** Whether the current memory limit may be what keeps a pod from being created or scheduled. */
+function mayNeedLessMemory({ pods, trouble }: MemberState): boolean {
+  return trouble !== undefined || pods.some((pod) => pod.isUnscheduled === true && /memory/i.test(pod.trouble ?? ""));
+}
+
+type Quantity = number | string | undefined;
+
+function limitsOf(pod: Pick<StoredPod, "spec"> | undefined): {
+  readonly quota: number | undefined;
+  readonly memory: Quantity;
+} {
+  const container = pod?.spec?.containers[0];
+  return { quota: quotaOf(container?.command ?? []), memory: container?.resources?.limits?.["memory"] };
+}
+
+function bytesOf(limit: Quantity): number {
   return quantityValue(limit ?? "") ?? Infinity;
 }

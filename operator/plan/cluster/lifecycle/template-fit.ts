@@ -1,7 +1,7 @@
 import { quantityValue } from "../../../types/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operation, RETRY_MS, wait } from "../make-decision.ts";
-import type { Observation } from "../observation.ts";
+import type { MemberLimits, Observation } from "../observation.ts";
 import { hasQuorum } from "../quorum.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 import { sizedVoters, sizeText } from "../space/member-space.ts";
@@ -9,21 +9,20 @@ import { awaitExpansion } from "../storage/await-expansion.ts";
 
 const MEBIBYTE = 2 ** 20;
 
+/** The words by which a message about an expansion says that it holds up all restarts. */
+export const RESTARTS_WAIT = "and no pod is restarted meanwhile";
+
 /** Holds back a rollout until the data and the volumes fit the limits of its pod template. */
 export function awaitTemplateFit(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
   // The StatefulSet can have such a template already, if it was applied while the members' sizes were unknown.
-  const appliedBytes = pods.some(({ upToDate }) => !upToDate) ? statefulSet?.quotaBytes : undefined;
-  return awaitWantedFit(observation) ?? awaitQuotaFit(observation, appliedBytes);
+  const applied = pods.some(({ upToDate }) => !upToDate) ? statefulSet : undefined;
+  return awaitFit(observation, statefulSet?.wantedLimits) ?? awaitFit(observation, applied);
 }
 
 /** Whether the StatefulSet must keep its pod template. With the new one, an eviction would be enough to stop the writes. */
 export function isTemplateHeld(observation: Observation): boolean {
-  return (
-    observation.statefulSet?.wantedLimits !== undefined &&
-    hasQuorum(observation) &&
-    awaitWantedFit(observation) !== undefined
-  );
+  return hasQuorum(observation) && awaitFit(observation, observation.statefulSet?.wantedLimits) !== undefined;
 }
 
 /** Says why the data does not fit the pod template that the spec asks for, or returns undefined if it does. */
@@ -43,8 +42,7 @@ export function blockRestart({ latched }: Observation, cause: string): Decision 
   return wait("RolloutBlocked", `no pod is restarted, because ${cause}`, RETRY_MS.pod, inFlight);
 }
 
-function awaitWantedFit(observation: Observation): Decision | undefined {
-  const limits = observation.statefulSet?.wantedLimits;
+function awaitFit(observation: Observation, limits: MemberLimits | undefined): Decision | undefined {
   if (!limits) return undefined;
   const cause = indexTooLarge(observation, limits.lowerMemoryBytes);
   return cause === undefined ? awaitQuotaFit(observation, limits.quotaBytes) : blockRestart(observation, cause);
@@ -65,7 +63,8 @@ function awaitVolumes(observation: Observation, quotaBytes: number): Decision | 
     return expansion?.stage !== "FileSystemPending" && (quantityValue(capacity) ?? 0) < 2 * quotaBytes;
   });
   const waiting = isRaised ? awaitExpansion({ ...observation, claims }) : undefined;
-  return waiting && { ...waiting, message: `${waiting.message}; the quota of ${sizeText(quotaBytes)} waits for that` };
+  const held = `the quota of ${sizeText(quotaBytes)} waits for that, ${RESTARTS_WAIT}`;
+  return waiting && { ...waiting, message: `${waiting.message}; ${held}` };
 }
 
 function indexTooLarge(observation: Observation, memoryBytes = Infinity): string | undefined {

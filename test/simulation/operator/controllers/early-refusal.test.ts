@@ -4,7 +4,7 @@ import { indexLimitBytes } from "../../../../operator/plan/cluster/lifecycle/tem
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { INDEX_SHARE, storeLimits } from "../../../../server/memory/limits.ts";
 import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator-objects.ts";
-import { RIGID_CLASS } from "./nature.ts";
+import { CRASHING_IMAGE, RIGID_CLASS } from "./nature.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster, isWell } from "./situations.ts";
 
@@ -25,6 +25,7 @@ afterEach(() => simulation.stop());
 const condition = (type: string) => findCondition(simulation.cluster().status.conditions, type);
 const quotas = () => [...simulation.members.processes.values()].map(({ quotaBytes }) => quotaBytes / MEBIBYTE);
 const template = () => structuredClone(simulation.objects.get("statefulSets", "x").spec.template);
+const memory = () => template().spec.containers[0].resources.limits.memory;
 const untilWell = () => simulation.untilAtRest("it is well", () => isWell(simulation));
 
 function expectBlocked(reason: string, words: string, pods = 1): void {
@@ -73,6 +74,65 @@ describe("limits that the data or the volumes do not fit", () => {
   });
 });
 
+describe("lower limits while the members' sizes are unknown", () => {
+  const LOWER = { server: { quotaBackendBytes: "16Mi" }, resources: { limits: { memory: "256Mi" } } };
+
+  async function blockedCluster(): Promise<void> {
+    await healthyCluster(simulation, SPEC);
+    simulation.members.space.store(50 * MEBIBYTE);
+    simulation.members.space.indexBytes = 70 * MEBIBYTE;
+    await simulation.lives(LOWER);
+    simulation.disturb = () => {};
+    simulation.pace = 1;
+  }
+
+  test("an evicted pod returns with the old limits", async () => {
+    await blockedCluster();
+    simulation.objects.delete("pods", "x-0");
+    await simulation.lives();
+    expect([quotas(), memory()]).toEqual([[512], "512Mi"]);
+    expectBlocked("RolloutBlocked", "key index", 2);
+  });
+
+  test("a restore in place keeps the old limits", async () => {
+    await blockedCluster();
+    simulation.objects.create("backups", etcdBackup());
+    simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
+    await simulation.lives();
+    const { phase } = simulation.objects.get("restores", "r").status;
+    expect([phase, quotas(), memory()]).toEqual(["Completed", [512], "512Mi"]);
+  });
+
+  test("another image still repairs the cluster, and the limits follow if the data fits", async () => {
+    await healthyCluster(simulation, SPEC);
+    await simulation.lives({ image: { repository: CRASHING_IMAGE } });
+    expect(condition("Available").status).toBe("False");
+    await simulation.lives({ ...LOWER, image: { repository: null } });
+    expect([isWell(simulation), quotas(), memory()]).toEqual([true, [16], "256Mi"]);
+  });
+
+  test("a pod that no node has the memory for gets the lower limit", async () => {
+    await healthyCluster(simulation, SPEC);
+    await simulation.lives({ image: { repository: CRASHING_IMAGE } });
+    const message = "0/1 nodes are available: 1 Insufficient memory";
+    const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];
+    simulation.beforeTurn = () => {
+      if (memory() === "512Mi") simulation.objects.setStatus("pods", "x-0", { conditions, containerStatuses: null });
+    };
+    await simulation.lives(LOWER);
+    expect(memory()).toBe("256Mi");
+  });
+
+  test("a memory limit that has reached the template is compared with the running pods", async () => {
+    await healthyCluster(simulation, SPEC);
+    simulation.beforeTurn = () => {
+      if (memory() === "256Mi") simulation.members.space.indexBytes = 70 * MEBIBYTE;
+    };
+    await simulation.lives({ resources: LOWER.resources });
+    expectBlocked("RolloutBlocked", "key index");
+  });
+});
+
 const LIMIT_RANGE = "maximum memory usage per Container is 400Mi, but limit is 512Mi";
 const quota = (requested: string, used: string, limited: string) =>
   `exceeded quota: q, requested: ${requested}, used: ${used}, limited: ${limited}`;
@@ -113,6 +173,16 @@ describe("the dry run of a replacement", () => {
   ])("%s blocks no rollout", async (_what, message) => {
     await healthyCluster(simulation, SPEC);
     refuse("Pod", message);
+    await simulation.lives({ server: { snapshotCount: 500 } });
+    expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
+  });
+
+  test.each([
+    new KubeError({ kind: "Invalid", causes: [] }, 'admission webhook "w" does not support dry run', { status: 400 }),
+    new KubeError({ kind: "Timeout" }, "the API server did not respond for 12 s"),
+  ])("an error that says nothing about the pod blocks no rollout: $message", async (error) => {
+    await healthyCluster(simulation, SPEC);
+    simulation.kube.refuse = ({ verb }) => (verb === "dry-run" ? error : undefined);
     await simulation.lives({ server: { snapshotCount: 500 } });
     expect([simulation.nature.everPods, isWell(simulation)]).toEqual([2, true]);
   });
