@@ -13,6 +13,13 @@ const POLL_MS = 1000;
 /** An unchanged message is repeated this often, to show that the plugin still runs. */
 const REPEAT_MS = 30_000;
 
+/** The operator reports these only after it has finished with the members and their volumes, and they can last for ever. */
+const AFTER_OTHER_WORK: readonly string[] = [
+  "ExpandingVolumes",
+  "ExpansionStalled",
+  "RolloutBlocked",
+] satisfies readonly ClusterReason[];
+
 /** The message for an object that has no status yet. */
 export const NOT_SEEN = "waiting for the operator, which must be running and watching this namespace";
 
@@ -70,7 +77,10 @@ export function withdrawn({ metadata: { name } }: EtcdCluster, cause: string): P
   return { state: "Failed", message: `${cause}: "kubectl kvorum status ${name}" shows the cluster's state` };
 }
 
-/** The progress of a change to a cluster. `result` is set once the change has taken effect, and counts when the cluster is Ready. */
+/**
+ * The progress of a change to a cluster. `result` is set once the change has taken effect. It counts when the cluster is
+ * Ready, or when all members are healthy and only another change is unfinished.
+ */
 export function clusterProgress(
   { metadata, status }: EtcdCluster,
   failures: readonly ClusterReason[],
@@ -80,6 +90,9 @@ export function clusterProgress(
   if (!ready || status?.observedGeneration !== metadata.generation) return { state: "Running", message: NOT_SEEN };
   const { reason, message } = ready;
   if (failures.some((failure) => failure === reason)) return { state: "Failed", message: `${reason}: ${message}` };
+  const isWhole = AFTER_OTHER_WORK.includes(reason) && status?.members?.every(({ healthy }) => healthy) === true;
+  if (isWhole && result !== undefined)
+    return { state: "Done", message: `${result}; the cluster is not Ready, because of ${reason}` };
   if (ready.status !== "True") return { state: "Running", message };
   return result === undefined
     ? { state: "Running", message: "waiting for the operator's next step" }

@@ -1,9 +1,13 @@
 import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
+import { RESTARTS_WAIT } from "../../plan/cluster/lifecycle/template-fit.ts";
+import { findCondition } from "../../types/condition.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { changeCommand, makeChange, type ChangeFlags } from "../change.ts";
 import { clusterProgress, requireActive, rereadCluster, withdrawn } from "../follow.ts";
 import type { OpenSession } from "../session.ts";
+
+const FAILURES = ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"] as const;
 
 /** `kubectl kvorum restart CLUSTER`. It writes what `kubectl rollout restart` writes, and the operator restarts the pods. */
 export function addRestart(program: Command, open: OpenSession): void {
@@ -30,7 +34,8 @@ export function addRestart(program: Command, open: OpenSession): void {
         if (!isDone && set?.spec?.template.metadata?.annotations?.[ANNOTATIONS.restartedAt] !== requestedAt)
           return withdrawn(now, "the restart was undone, or replaced by a later one");
         const result = isDone ? `all members of ${name} have restarted` : undefined;
-        return clusterProgress(now, ["RolloutStalled", "RolloutBlocked", "RenewalBlocked"], result);
+        const isHeld = !isDone && findCondition(now.status?.conditions, "Ready")?.message.includes(RESTARTS_WAIT);
+        return clusterProgress(now, isHeld ? [...FAILURES, "ExpansionStalled"] : FAILURES, result);
       },
     });
   });

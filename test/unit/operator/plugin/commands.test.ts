@@ -4,6 +4,7 @@ import { Readable, Writable } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
+import { RESTARTS_WAIT } from "../../../../operator/plan/cluster/lifecycle/template-fit.ts";
 import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
 import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
 import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
@@ -385,5 +386,26 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
       withdraw();
     });
     expect(await run(`${line} -y --timeout 1ms`)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) });
+  });
+});
+
+function stalls(message) {
+  const conditions = [{ type: "Ready", status: "False", reason: "ExpansionStalled", message }];
+  objects.create("statefulSets", { kind: "StatefulSet", metadata: { name: "x" }, spec: { template: {} } });
+  objects.setStatus("clusters", "x", { conditions });
+}
+
+describe("a command on a cluster whose expansion has stalled", () => {
+  test("ends when its own work is done", async () => {
+    stalls("the volume expansion has stalled");
+    const stdout = expect.stringContaining("all members of x have restarted");
+    expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 0, stdout });
+  });
+
+  test("restart fails if a higher quota holds up all restarts", async () => {
+    stalls(`the quota of 4Gi waits for that, ${RESTARTS_WAIT}`);
+    objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels: memberSelector("x") } });
+    const stderr = expect.stringContaining("ExpansionStalled: the quota");
+    expect(await run("restart x --timeout 1ms")).toMatchObject({ code: 1, stderr });
   });
 });
