@@ -5,7 +5,7 @@ import { argumentBytes } from "../raw-arguments.ts";
 import { clientOptions, type CommandOptions } from "./client-options.ts";
 import { addConnectionFlags, connectionFlags, isTrue } from "./connection-flags.ts";
 import type * as KeyRequests from "./key-requests.ts";
-import { refuseUnsupportedVariables } from "./unsupported-variables.ts";
+import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 
 export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
 
@@ -23,7 +23,7 @@ export function addClientCommands(program: Command): void {
   addConnectionFlags(program);
   const options = (command: string): Promise<CommandOptions> => {
     requireText(Object.values(program.opts<Record<string, string>>()), "ETCDCTL_");
-    refuseUnsupportedVariables(command);
+    checkUnsupportedVariables(command);
     return clientOptions(connectionFlags(program));
   };
   clientCommand(program, "put")

@@ -6,6 +6,8 @@ interface Unsupported {
   readonly commands?: readonly string[];
   /** The values that change nothing. */
   readonly harmless?: RegExp;
+  /** Whether it changes only how the result is printed. People export such variables for etcdctl. */
+  readonly isFormat?: boolean;
 }
 
 const PRINTING = ["put", "get", "del", "watch"];
@@ -14,20 +16,23 @@ const PRINTING = ["put", "get", "del", "watch"];
 const UNSUPPORTED: readonly Unsupported[] = [
   { name: "ETCDCTL_DISCOVERY_SRV" },
   { name: "ETCDCTL_AUTH_JWT_TOKEN" },
-  { name: "ETCDCTL_WRITE_OUT", commands: PRINTING, harmless: /^simple$/ },
-  { name: "ETCDCTL_HEX", commands: ["get", "watch"], harmless: /^(false|f|0)$/i },
+  { name: "ETCDCTL_WRITE_OUT", commands: PRINTING, harmless: /^simple$/, isFormat: true },
+  { name: "ETCDCTL_HEX", commands: ["get", "watch"], harmless: /^(false|f|0)$/i, isFormat: true },
   { name: "ETCDCTL_WATCH_KEY", commands: ["watch"] },
   { name: "ETCDCTL_WATCH_RANGE_END", commands: ["watch"] },
 ];
 
-/** Throws if a variable would make etcdctl do something else than this command is about to do. */
-export function refuseUnsupportedVariables(command: string): void {
-  for (const { name, commands, harmless } of UNSUPPORTED) {
+/** Throws if a variable would make etcdctl use another cluster, user or key. Warns of one that would change its output. */
+export function checkUnsupportedVariables(command: string): void {
+  const found = UNSUPPORTED.filter(({ name, commands, harmless }) => {
     const value = process.env[name];
-    if (!value || commands?.includes(command) === false || harmless?.test(value) === true) continue;
+    return value && commands?.includes(command) !== false && harmless?.test(value) !== true;
+  });
+  const refused = found.find(({ isFormat }) => !isFormat);
+  if (refused)
     throw new CommandError(
-      `kvorum ${command} does not support ${name}: unset it, or use etcdctl`,
+      `kvorum ${command} does not support ${refused.name}: unset it, or use etcdctl`,
       ExitCode.badArguments,
     );
-  }
+  for (const { name } of found) process.stderr.write(`Warning: kvorum ${command} ignores ${name}\n`);
 }

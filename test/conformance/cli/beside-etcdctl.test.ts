@@ -34,8 +34,6 @@ const BOTH_REFUSE = [
 
 /** etcdctl succeeds. kvorum names what it cannot do, and changes nothing. */
 const KVORUM_REFUSES = [
-  ["ETCDCTL_WRITE_OUT=json at put ${K}b 1", "ETCDCTL_WRITE_OUT"],
-  ["ETCDCTL_HEX=true at get ${K}a", "ETCDCTL_HEX"],
   [String.raw`npm_command=exec at put $K$'\xef\xbf\xbd' 1`, "not through npm"],
   [String.raw`at put $K 1 --password $'\xff'`, "not valid UTF-8"],
 ] as const;

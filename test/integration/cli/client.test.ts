@@ -53,6 +53,26 @@ test("put, get and del print what etcdctl prints", async () => {
   expect(kvorum(["get", "--prefix", ""], { env })).toBe("ü\n--dash\n");
 });
 
+test("a variable for etcdctl's output causes a warning, and one that chooses the cluster is refused", async () => {
+  const env = { ...process.env, ETCDCTL_ENDPOINTS: await member() };
+  const run = (variables: object, ...args: string[]) =>
+    spawnSync(KVORUM, args, { env: { ...env, ...variables }, encoding: "utf8" });
+  expect(run({ ETCDCTL_WRITE_OUT: "table" }, "put", "a", "1")).toMatchObject({
+    status: 0,
+    stdout: "OK\n",
+    stderr: "Warning: kvorum put ignores ETCDCTL_WRITE_OUT\n",
+  });
+  expect(run({ ETCDCTL_HEX: "true" }, "get", "a")).toMatchObject({
+    status: 0,
+    stdout: "a\n1\n",
+    stderr: "Warning: kvorum get ignores ETCDCTL_HEX\n",
+  });
+  expect(run({ ETCDCTL_WRITE_OUT: "table", ETCDCTL_DISCOVERY_SRV: "cluster.invalid" }, "del", "a")).toMatchObject({
+    status: 128,
+    stderr: "Error: kvorum del does not support ETCDCTL_DISCOVERY_SRV: unset it, or use etcdctl\n",
+  });
+});
+
 test("a loopback endpoint is not sent to the user's HTTP proxy", async () => {
   const [url, [closed]] = [await member(), await freePorts(1)];
   const env = { ETCDCTL_ENDPOINTS: url, https_proxy: `http://127.0.0.1:${String(closed)}`, no_proxy: "" };
