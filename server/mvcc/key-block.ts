@@ -22,9 +22,14 @@ const NO_BYTES = new Uint8Array(0);
 export const FIXED_BLOCK_BYTES = COLUMN_BYTES + 448;
 /** A block has room for this many more keys, unless keys are being appended to it. */
 const SPARE_KEYS = 8;
-/** Once random writes have split nearly all blocks of a packed index, a block has about this many keys and this much room. */
-const PEAK_KEYS = 35;
-const PEAK_SPARE_SHARE = 1 / 8;
+/** A block of keys that are written in random order counts as if all such blocks had this many keys and this much room. */
+const USUAL_KEYS = 44;
+const USUAL_SPARE_SHARE = 1 / 8;
+
+/** The share of its fixed memory that a block with so many keys counts at least. */
+export function fixedShare(keys: number): number {
+  return Math.min(Math.max(keys, BLOCK_KEYS / 2), USUAL_KEYS) / USUAL_KEYS;
+}
 
 /**
  * Some keys that follow each other, with their versions, in typed arrays: a leaf of the index. An object for each
@@ -87,17 +92,19 @@ export class KeyBlock {
 
   /**
    * The memory that this block counts as. A start packs all blocks, and writes in random order then split nearly all of
-   * them within a short time. Such keys therefore always count as they do at that peak, so that the count of the index
-   * does not rise above its level before the start.
+   * them within a short time. Such keys therefore count the same however full their block is, so that the count of the
+   * index does not rise above its level before the start.
    */
   get bytes(): number {
-    const past = this.#past;
-    const bytes = FIXED_BLOCK_BYTES + this.#prefix.length + (past?.bytes ?? 0);
+    const [past, count] = [this.#past, this.#count];
+    const fixedPastBytes = past ? FIXED_PAST_BYTES : 0;
+    const fixedBytes = FIXED_BLOCK_BYTES + fixedPastBytes;
+    const bytes = Math.ceil(fixedBytes * fixedShare(count)) + this.#prefix.length + (past?.bytes ?? 0) - fixedPastBytes;
     if (!this.#isHalved) return bytes + this.#bytes.length;
-    const splitBytes = FIXED_BLOCK_BYTES + this.#prefix.length + (past ? FIXED_PAST_BYTES : 0);
     const used = this.#used();
-    const spareBytes = this.#count < BLOCK_KEYS / 2 ? this.#bytes.length - used : used * PEAK_SPARE_SHARE;
-    return Math.ceil(bytes + used + spareBytes + splitBytes * Math.max(0, this.#count / PEAK_KEYS - 1));
+    const spareBytes = count < BLOCK_KEYS / 2 ? this.#bytes.length - used : used * USUAL_SPARE_SHARE;
+    const splitBytes = (fixedBytes + this.#prefix.length) * Math.max(0, count / USUAL_KEYS - 1);
+    return Math.ceil(bytes + used + spareBytes + splitBytes);
   }
 
   get isFull(): boolean {

@@ -1,7 +1,7 @@
 import { must } from "../base/assert.ts";
 import type { Slices } from "../base/slices.ts";
 import { BLOCK_KEYS, type ColumnPages } from "./column-page.ts";
-import { FIXED_BLOCK_BYTES, KeyBlock } from "./key-block.ts";
+import { FIXED_BLOCK_BYTES, fixedShare, KeyBlock } from "./key-block.ts";
 import { FIXED_PAST_BYTES } from "./past-versions.ts";
 
 /** How many blocks one slice visits. */
@@ -9,9 +9,16 @@ const SLICE_BLOCKS = 64;
 /** The planner keeps its figures for this many keys. It is a power of two, and more than a block holds. */
 const WINDOW = 2 * BLOCK_KEYS;
 const MASK = WINDOW - 1;
+/** What the fixed memory of a block counts as, by its number of keys less one: without history, and with it. */
+const PLAIN_COSTS = fixedCosts(FIXED_BLOCK_BYTES);
+const PAST_COSTS = fixedCosts(FIXED_BLOCK_BYTES + FIXED_PAST_BYTES);
+
+function fixedCosts(bytes: number): Float64Array {
+  return Float64Array.from({ length: BLOCK_KEYS }, (_, at) => Math.ceil(bytes * fixedShare(at + 1)));
+}
 
 /**
- * Moves the keys of a chain of blocks into the chain that takes the least memory, and returns the new blocks in order.
+ * Moves the keys of a chain of blocks into the chain that counts for the least memory, and returns the new blocks in order.
  * Every index with the same keys and versions is also such a chain, so none is smaller, whatever order its keys came in.
  * Each old block is released as soon as its keys have moved.
  */
@@ -94,15 +101,16 @@ class Planner {
       const at = start & MASK;
       let cost = (startCosts[at] as number) - (last - start) * prefixLength;
       const blockPastBytes = allPastBytes - (pastBefore[at] as number);
+      cost += (blockPastBytes > 0 ? PAST_COSTS : PLAIN_COSTS)[last - start] as number;
       // One wide number doubles the history of the whole block.
-      if (blockPastBytes > 0) cost += FIXED_PAST_BYTES + (lastWide >= start ? blockPastBytes : 0);
+      if (lastWide >= start) cost += blockPastBytes;
       if (cost < least) {
         least = cost;
         bestStart = start;
       }
       if ((shared[at] as number) < prefixLength) prefixLength = shared[at] as number;
     }
-    this.#cost = least + FIXED_BLOCK_BYTES + 1;
+    this.#cost = least + 1;
     this.#lastSizes[last] = last - bestStart + 1;
   }
 
