@@ -27,6 +27,12 @@ export class Quota {
     this.#quotaBytes = quotaBytes;
   }
 
+  /** The used share of whichever limit is fuller. It is above 1 for a member that is over a limit. */
+  get usedShare(): number {
+    const sizeShare = this.#quotaBytes > 0 ? this.#sizes.dbSize / this.#quotaBytes : 0;
+    return Math.max(sizeShare, this.#memory.bytes / this.#memory.limitBytes);
+  }
+
   /** Whether an operation with this `quotaCost` fits. */
   fits(costBytes: number): boolean {
     if (costBytes === 0) return true;

@@ -406,6 +406,7 @@ export class NodeRuntime {
     this.#pauseDetector.stop();
     this.#publisher.stop();
     this.#versions.stop();
+    this.#spaceAlarm.stop();
     this.#leases.stop();
     this.#corruption.stop();
     this.#autoCompactor?.stop();

@@ -2,16 +2,23 @@ import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
+import { pause } from "../ports/pause.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../proto/gen/rpc_pb.js";
 import type { Replica } from "../volume/replica.ts";
 import type { Command } from "./command.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { StoreFlusher } from "./store/store-flusher.ts";
 
+/** The longest time for which a member that is over a limit defers the alarm. */
+const MAX_DEFERRAL_MS = 60_000;
+/** A member that has caught up may grow by this share of a limit while it waits for its compactions. */
+const MAX_GROWTH_SHARE = 1 / 2;
+const POLL_MS = 20;
+
 export interface SpaceAlarmOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
-  readonly compactor: Pick<Compactor, "finished">;
+  readonly compactor: Pick<Compactor, "isWaitingForView">;
   readonly flusher: Pick<StoreFlusher, "flushForRequest">;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -25,11 +32,17 @@ export interface SpaceAlarmOptions {
  * Decides when this member raises NOSPACE. The alarm stops every writer of the cluster, so an outdated size must not cause
  * it. A member that replays its log or catches up can be over a limit only because it has not reached a later deletion,
  * or has not finished a compaction. It therefore catches up and finishes its compactions first, and then checks again.
+ * The other members keep accepting writes meanwhile, so that wait is limited in time and in growth.
  */
 export class SpaceAlarm {
   readonly #options: SpaceAlarmOptions;
-  /** The largest applied write that did not fit and has not been checked again; 0 if there is none. */
+  /** The check in progress, which all writes that do not fit share. */
+  #check: Promise<void> | undefined;
+  /** The cost of the largest of those writes. */
   #uncheckedBytes = 0;
+  /** How many applied writes have been passed to a check. */
+  #deferredWrites = 0;
+  #isStopped = false;
 
   constructor(options: SpaceAlarmOptions) {
     this.#options = options;
@@ -37,12 +50,8 @@ export class SpaceAlarm {
 
   /** Call it for a write that does not fit now. Resolves if it fits after all. Otherwise raises the alarm and rejects. */
   async admit(costBytes: number): Promise<void> {
-    const { clock, requestTimeoutMs, replica } = this.#options;
-    let timer: Timer | undefined;
-    const timeout = new Promise<never>((_, reject) => {
-      timer = clock.after(requestTimeoutMs, () => reject(new DomainError("timeout")));
-    });
-    await Promise.race([this.#settle(), timeout]).finally(() => timer?.cancel());
+    const { requestTimeoutMs, replica } = this.#options;
+    if (!(await this.#endsWithin(requestTimeoutMs, this.#joinCheck(costBytes)))) throw new DomainError("timeout");
     if (replica.machine.quota.fits(costBytes)) return;
     this.#raise();
     throw new DomainError("no-space");
@@ -51,36 +60,74 @@ export class SpaceAlarm {
   /** Call it for an applied write that did not fit. `isCurrent` means that the member's size is known to be up to date. */
   onExceeded(costBytes: number, isCurrent: boolean): void {
     if (isCurrent) return this.#raise();
-    const isChecking = this.#uncheckedBytes > 0;
+    this.#deferredWrites++;
+    void this.#joinCheck(costBytes);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #joinCheck(costBytes: number): Promise<void> {
     this.#uncheckedBytes = Math.max(this.#uncheckedBytes, costBytes);
-    if (!isChecking) void this.#checkAgain();
+    if (!this.#check) {
+      this.#check = this.#checkAgain();
+      // The next write that does not fit starts another check.
+      this.#check.catch(this.#warn);
+    }
+    return this.#check;
   }
 
   async #checkAgain(): Promise<void> {
+    const { clock, replica } = this.#options;
+    const deadlineMs = clock.monotonicMs() + MAX_DEFERRAL_MS;
     try {
-      await this.#settle();
-      if (!this.#options.replica.machine.quota.fits(this.#uncheckedBytes)) this.#raise();
-    } catch (error) {
-      // The next write that does not fit starts another check.
-      this.#warn(error);
+      await this.#catchUp(deadlineMs);
+      const maxShare = Math.max(1, replica.machine.quota.usedShare) + MAX_GROWTH_SHARE;
+      while (clock.monotonicMs() < deadlineMs && this.#isWorthWaiting(maxShare)) await pause(clock, POLL_MS);
+      if (this.#isStopped) throw new DomainError("stopped");
+      if (!replica.machine.quota.fits(this.#uncheckedBytes)) this.#raise();
     } finally {
+      this.#check = undefined;
       this.#uncheckedBytes = 0;
     }
   }
 
-  async #settle(): Promise<void> {
-    const { replica, compactor, catchUp } = this.#options;
-    await catchUp();
+  /** Resolves at the deadline at the latest. A failed attempt is repeated only if the member grew during it. */
+  async #catchUp(deadlineMs: number): Promise<void> {
+    const { clock, catchUp } = this.#options;
+    while (clock.monotonicMs() < deadlineMs) {
+      const writes = this.#deferredWrites;
+      try {
+        await this.#endsWithin(deadlineMs - clock.monotonicMs(), catchUp());
+        return;
+      } catch (error) {
+        if (writes === this.#deferredWrites) throw error;
+      }
+    }
+  }
+
+  #isWorthWaiting(maxShare: number): boolean {
+    const { replica, compactor } = this.#options;
+    const { mvcc, alarms, quota } = replica.machine;
+    if (this.#isStopped || mvcc.compactionJobs.length === 0 || compactor.isWaitingForView) return false;
     // While an alarm is active, the write fails whatever a compaction frees.
-    while (replica.machine.mvcc.compactionJobs.length > 0 && !replica.machine.alarms.has(AlarmType.NOSPACE))
-      await compactor.finished(replica.machine.mvcc.compactRevision);
+    return !alarms.has(AlarmType.NOSPACE) && !quota.fits(this.#uncheckedBytes) && quota.usedShare < maxShare;
+  }
+
+  #endsWithin(ms: number, work: Promise<void>): Promise<boolean> {
+    let timer: Timer | undefined;
+    const timeout = new Promise<boolean>((resolve) => {
+      timer = this.#options.clock.after(ms, () => resolve(false));
+    });
+    return Promise.race([work.then(() => true), timeout]).finally(() => timer?.cancel());
   }
 
   #raise(): void {
     const { selfId, replica, flusher, logger, propose } = this.#options;
     const { indexMemory, alarms, mvcc } = replica.machine;
     // Another member's alarm cut the wait for a compaction short, so this member's size is not final.
-    if (mvcc.compactionJobs.length > 0) return;
+    if (mvcc.compactionJobs.length > 0 && alarms.has(AlarmType.NOSPACE)) return;
     if (indexMemory.isFull && !indexMemory.hasCausedAlarm) {
       indexMemory.setCausedAlarm(true);
       // The log does not hold the cause, so only the store can keep it through a crash.

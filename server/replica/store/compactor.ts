@@ -47,6 +47,11 @@ export class Compactor {
     this.#tallies = options.tallies ?? new NodeTallies();
   }
 
+  /** Whether a compaction is waiting for a snapshot or a hash to be read, which can take any time. */
+  get isWaitingForView(): boolean {
+    return this.#options.views.isAwaited;
+  }
+
   /** A compaction has been scheduled, now or before the restart. */
   start(): void {
     if (this.#isRunning) return;

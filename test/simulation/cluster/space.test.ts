@@ -205,3 +205,20 @@ test("a member that stays over its quota raises the alarm, although no client wr
   await cluster.pass(1000);
   expect(cluster.alarms().map(({ memberID }) => memberID)).toContain(cluster.node(1).selfId);
 });
+
+test("a compaction that waits for a snapshot does not defer the alarm", async () => {
+  const cluster = new SmallCluster(1, seededRandom(1), { quotaBytes: 20 << 20, maxRequestBytes: 2 << 20 });
+  await cluster.start();
+  const put: Command = { put: { key: bytes("large"), value: new Uint8Array(1 << 20) } };
+  for (let n = 0; n < 18; n++) expect(await cluster.write(put)).toBeUndefined();
+  const reader = { host: "client", connection: {}, onFinished: () => undefined };
+  await cluster.done(cluster.node().takeSnapshot(reader, () => true));
+  await cluster.write({ compaction: { revision: BigInt(cluster.node().machine.mvcc.currentRevision) } });
+  await cluster.pass(500);
+  let fault: string | undefined;
+  while (fault === undefined) fault = await cluster.write(put);
+  await cluster.pass(100);
+  expect(cluster.node().machine.mvcc.compactionJobs).toHaveLength(1);
+  expect(fault).toBe("no-space");
+  expect(cluster.alarms()).toHaveLength(1);
+});

@@ -1,0 +1,67 @@
+import { expect, test } from "vitest";
+import { DomainError } from "../../../server/base/domain-error.ts";
+import { pause } from "../../../server/ports/pause.ts";
+import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { silentLogger } from "../../support/peer-member.ts";
+import { TestMachine } from "../../support/test-machine.ts";
+
+type CatchUp = (clock: ManualClock) => Promise<void>;
+
+const LIMITS = { quota: { quotaBytes: 200_000 }, memory: { dataMemoryBytes: 128 * 1024 } };
+
+/** A member that is over a limit and whose compaction never ends, while other members accept writes. */
+function laggingMember(limit: keyof typeof LIMITS, catchUp: CatchUp = () => Promise.resolve()) {
+  const member = new TestMachine(LIMITS[limit]);
+  const { machine } = member;
+  const clock = new ManualClock();
+  let keys = 0;
+  let isRaised = false;
+  const alarm = new SpaceAlarm({
+    selfId: 1n,
+    replica: { machine } as never,
+    compactor: { isWaitingForView: false },
+    flusher: { flushForRequest: () => Promise.resolve() },
+    clock,
+    logger: silentLogger,
+    requestTimeoutMs: 7000,
+    propose: () => Promise.resolve((isRaised = true)),
+    catchUp: () => catchUp(clock),
+  });
+  const grow = () => member.put(String(keys++).padEnd(1000), "");
+  while (machine.quota.fits(1)) grow();
+  machine.mvcc.scheduleCompaction(2);
+  /** Returns after how many seconds the member raises the alarm, with so many new keys each second. */
+  const secondsToAlarm = async (keysPerSecond: number): Promise<number> => {
+    for (let seconds = 0; seconds < 100; seconds++) {
+      if (isRaised) return seconds;
+      for (let n = 0; n < keysPerSecond; n++) grow();
+      alarm.onExceeded(1, false);
+      clock.advance(1000);
+      await new Promise(setImmediate);
+    }
+    return Infinity;
+  };
+  return { machine, secondsToAlarm };
+}
+
+test.each(["quota", "memory"] as const)(
+  "compactions defer the alarm only until half over the %s limit",
+  async (limit) => {
+    const { machine, secondsToAlarm } = laggingMember(limit);
+    expect(await secondsToAlarm(4)).toBeLessThan(30);
+    expect(machine.quota.usedShare).toBeGreaterThan(1.5);
+    expect(machine.quota.usedShare).toBeLessThan(1.7);
+  },
+);
+
+test.each<[string, CatchUp]>([
+  ["a compaction that never ends", () => Promise.resolve()],
+  ["catching up that never ends", () => new Promise(() => undefined)],
+  [
+    "catching up that keeps failing",
+    (clock) => pause(clock, 7000).then(() => Promise.reject(new DomainError("timeout"))),
+  ],
+])("%s defers the alarm for 60 seconds", async (_, catchUp) => {
+  expect(await laggingMember("quota", catchUp).secondsToAlarm(0)).toBe(60);
+});
