@@ -80,3 +80,6 @@ export const CLUSTER_REASONS = {
 
 /** The reason of a cluster's condition. */
 export type ClusterReason = keyof typeof CLUSTER_REASONS;
+
+/** The words by which a condition about an expansion says that it delays all restarts. The plugin looks for them. */
+export const RESTARTS_WAIT = "and no pod is restarted meanwhile";

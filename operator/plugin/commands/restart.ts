@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { statefulSetKind } from "../../kube/kinds.ts";
-import { RESTARTS_WAIT } from "../../plan/cluster/lifecycle/template-fit.ts";
+import { RESTARTS_WAIT } from "../../types/condition-reason.ts";
 import { findCondition } from "../../types/condition.ts";
 import { ANNOTATIONS, statefulSetName } from "../../types/names.ts";
 import { changeCommand, makeChange, type ChangeFlags } from "../change.ts";

@@ -1,3 +1,4 @@
+import { RESTARTS_WAIT } from "../../../types/condition-reason.ts";
 import { quantityValue } from "../../../types/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operation, RETRY_MS, wait } from "../make-decision.ts";
@@ -8,9 +9,6 @@ import { sizedVoters, sizeText } from "../space/member-space.ts";
 import { awaitExpansion } from "../storage/await-expansion.ts";
 
 const MEBIBYTE = 2 ** 20;
-
-/** The words by which a message about an expansion says that it holds up all restarts. */
-export const RESTARTS_WAIT = "and no pod is restarted meanwhile";
 
 /** Holds back a rollout until the data and the volumes fit the limits of its pod template. */
 export function awaitTemplateFit(observation: Observation): Decision | undefined {
