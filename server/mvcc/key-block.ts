@@ -1,5 +1,5 @@
 import { assert, must } from "../base/assert.ts";
-import { byteString, bytesOf } from "../base/byte-string.ts";
+import { byteString } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { markOf } from "../backend/revision.ts";
@@ -7,6 +7,7 @@ import { freeNow } from "../base/free-now.ts";
 import { integer } from "../base/integer.ts";
 import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
+import { compareRest, head, sharedLength, sharedStart } from "./key-prefix.ts";
 import { keyVersion } from "./key-version.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { FIXED_PAST_BYTES, PastVersions } from "./past-versions.ts";
@@ -424,34 +425,4 @@ export class KeyBlock {
 function roomFor(keys: number, used: number, isAppend: boolean): number {
   const more = Math.min(BLOCK_KEYS - keys, isAppend ? keys + 6 : SPARE_KEYS);
   return used + Math.min(Math.ceil((used / keys) * more), Math.max(used, LEAST_SPARE));
-}
-
-/** The first characters of a key, as a string that does not keep the key alive. */
-function head(key: ByteString, length: number): ByteString {
-  return byteString(bytesOf(key.slice(0, length)));
-}
-
-/** How many characters two keys have in common at their beginnings. */
-function sharedStart(a: ByteString, b: ByteString): number {
-  const length = Math.min(a.length, b.length);
-  let shared = 0;
-  while (shared < length && a.charCodeAt(shared) === b.charCodeAt(shared)) shared++;
-  return shared;
-}
-
-/** How many characters of the key from `keyFrom` on are the bytes from `from` on, before `to`. */
-function sharedLength(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
-  const length = Math.min(key.length - keyFrom, to - from);
-  let shared = 0;
-  while (shared < length && key.charCodeAt(keyFrom + shared) === bytes[from + shared]) shared++;
-  return shared;
-}
-
-/** How the key from `keyFrom` on compares with the bytes between `from` and `to`: negative if it comes before them. */
-function compareRest(key: ByteString, keyFrom: number, bytes: Uint8Array, from: number, to: number): number {
-  const shared = sharedLength(key, keyFrom, bytes, from, to);
-  const keyLeft = key.length - keyFrom - shared;
-  const bytesLeft = to - from - shared;
-  if (keyLeft === 0 || bytesLeft === 0) return keyLeft - bytesLeft;
-  return key.charCodeAt(keyFrom + shared) - (bytes[from + shared] as number);
 }
