@@ -16,7 +16,8 @@ export function azuriteScript(): string {
     try {
       const flags = ["--prefix", work, "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
       execFileSync("npm", ["install", ...flags, `azurite@${AZURITE}`], { stdio: ["ignore", "ignore", "inherit"] });
-      renameSync(work, folder);
+      // Two test files may install it at the same time.
+      if (!existsSync(folder)) renameSync(work, folder);
     } finally {
       rmSync(work, { recursive: true, force: true });
     }
