@@ -127,7 +127,7 @@ test.each(["long random", "short random", "ascending"] as const)(
   },
 );
 
-test("short random keys count for so little that 800,000 fit in 64 MiB, as in earlier releases", () => {
+test("short random keys count for so little that 800,000 fit in 64 MiB", () => {
   const random = seededRandom(1);
   const keys = Array.from({ length: 5000 }, () => `/j/${hex(random, 16)}`);
   const member = new TestMachine();
