@@ -69,6 +69,9 @@ export const healArchive: Scenario = {
         lost.length === 0,
         `the reversal has lost ${lost.length} of ${writer.writes.length} acknowledged writes`,
       );
+      // Without their store, the archiver and the backups would delay the namespace's deletion by 90 s.
+      await test.kubectl("delete", "etcdbackupschedule", "h", "--cascade=foreground");
+      await test.kubectl("delete", "etcdbackups", "--all");
     } finally {
       await writer.stop();
       clients.close();
