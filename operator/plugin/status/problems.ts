@@ -1,6 +1,7 @@
 import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { ClusterConditionType, EtcdCluster } from "../../types/etcd-cluster.ts";
+import { evenSizeWarning } from "../../types/even-size.ts";
 import { isTakingOver } from "../../types/takeover-schema.ts";
 import { relativeTime } from "../output.ts";
 
@@ -96,7 +97,7 @@ function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBacku
 
 /** A takeover needs more members than the old etcd has, which is usually an even number. */
 function sizeProblems({ spec: { replicas }, status }: EtcdCluster): readonly Problem[] {
-  if (replicas === 0 || replicas % 2 === 1 || isTakingOver(status)) return [];
-  const message = `${String(replicas)} members tolerate no more failures than ${String(replicas - 1)}`;
+  const message = evenSizeWarning(replicas);
+  if (message === undefined || isTakingOver(status)) return [];
   return [{ reason: "EvenSize", message, remedy: "Set spec.replicas to an odd number." }];
 }

@@ -1,6 +1,7 @@
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../../types/etcd-cluster-status.ts";
+import { evenSizeWarning } from "../../../types/even-size.ts";
 import type { EventReason } from "../../../types/event-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
@@ -41,8 +42,9 @@ type Told = readonly [reason: EventReason, note: string];
 
 function sizeEvents({ cluster, takeOver }: Observation, before: EtcdClusterStatus): readonly Told[] {
   const { wanted, generation } = cluster;
-  if (takeOver || wanted === 0 || wanted % 2 === 1 || before.observedGeneration === generation) return [];
-  const note = `${String(wanted)} members tolerate no more failures than ${String(wanted - 1)}: set spec.replicas to an odd number`;
+  const warning = evenSizeWarning(wanted);
+  if (takeOver || warning === undefined || before.observedGeneration === generation) return [];
+  const note = `${warning}: set spec.replicas to an odd number`;
   return [["EvenSize", note]];
 }
 
