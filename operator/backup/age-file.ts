@@ -1,5 +1,5 @@
-import { Decrypter, Encrypter } from "age-encryption";
 import type { Disk, DiskFile } from "../../server/ports/disk.ts";
+import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { spool, writePieces, type SpooledFile } from "./spool.ts";
 
@@ -12,8 +12,7 @@ export async function encryptInPlace(
   file: DiskFile,
   { recipient }: Pick<EncryptionKeys, "recipient">,
 ): Promise<SpooledFile> {
-  const encrypter = new Encrypter();
-  encrypter.addRecipient(recipient);
+  const encrypter = encrypterFor(recipient);
   const sealed = await encrypter.encrypt(ReadableStream.from(piecesOf(file)));
   return replace(disk, file, (fresh) => spool(disk, fresh, sealed));
 }
@@ -24,10 +23,9 @@ export async function decryptInPlace(
   file: DiskFile,
   { identities }: Pick<EncryptionKeys, "identities">,
 ): Promise<DiskFile | undefined> {
-  const decrypter = new Decrypter();
-  for (const identity of identities) decrypter.addIdentity(identity);
+  const decrypter = decrypterFor(identities);
   const opened = await decrypter.decrypt(ReadableStream.from(piecesOf(file))).catch((error: unknown) => {
-    if (error instanceof Error && error.message.startsWith("no identity matched")) return undefined;
+    if (isWrongKey(error)) return undefined;
     throw error;
   });
   return opened && (await replace(disk, file, (fresh) => writePieces(disk, fresh, opened))).file;

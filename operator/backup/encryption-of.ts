@@ -1,7 +1,8 @@
 import type { DiskFile } from "../../server/ports/disk.ts";
 
+const AGE_MAGIC = "age-encryption.org/";
 /** What every file in the age format begins with, and what follows if a passphrase opens it. */
-const OPENING = "age-encryption.org/v1\n";
+const OPENING = `${AGE_MAGIC}v1\n`;
 const PASSPHRASE = `${OPENING}-> scrypt `;
 /** What one begins with that was made into text. */
 const ARMOR = "-----BEGIN AGE ENCRYPTED FILE-----";
@@ -14,6 +15,11 @@ export async function encryptionOf(file: DiskFile): Promise<"Keys" | "Passphrase
   if (start.startsWith(PASSPHRASE)) return "Passphrase";
   if (start.startsWith(OPENING)) return "Keys";
   return start.startsWith(ARMOR) ? "Armored" : undefined;
+}
+
+/** Whether the bytes start with the header of any version of the age format. */
+export function hasAgeHeader(bytes: Uint8Array): boolean {
+  return new TextDecoder().decode(bytes.subarray(0, AGE_MAGIC.length)) === AGE_MAGIC;
 }
 
 /** A recipient as a sentence has room for it: one against quantum computers has two thousand characters. */

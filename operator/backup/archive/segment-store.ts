@@ -1,13 +1,12 @@
-import { Decrypter, Encrypter } from "age-encryption";
+import { decrypterFor, encrypterFor, isWrongKey } from "../age-cipher.ts";
 import { encryptionKeys } from "../encryption-keys.ts";
+import { hasAgeHeader } from "../encryption-of.ts";
 import { JobError } from "../job-error.ts";
 import type { JobWorld } from "../job-world.ts";
 import { sourceOf, type ObjectStore } from "../object-store.ts";
 import { decodeSegment, type Segment } from "./segment-format.ts";
 import type { StoredSegment } from "./segment-name.ts";
 import { readingFile } from "./unreadable-files.ts";
-
-const AGE_OPENING = "age-encryption.org/";
 
 /** Where segments are kept, and the file with the keys that encrypt them. */
 export interface SegmentStore {
@@ -24,8 +23,7 @@ export async function putSegment(
 ): Promise<number> {
   let stored = bytes;
   if (keyFile !== undefined) {
-    const encrypter = new Encrypter();
-    encrypter.addRecipient((await encryptionKeys(world, keyFile)).recipient);
+    const encrypter = encrypterFor((await encryptionKeys(world, keyFile)).recipient);
     stored = await encrypter.encrypt(bytes);
   }
   await store.put(key, sourceOf(stored));
@@ -39,7 +37,7 @@ export function readSegment(from: SegmentStore, segment: StoredSegment): Promise
 
 async function fetchSegment(from: SegmentStore, { key, size, first, last }: StoredSegment): Promise<Segment> {
   const stored = size === 0 ? new Uint8Array() : await from.store.read(key, 0, size);
-  const isEncrypted = new TextDecoder().decode(stored.subarray(0, AGE_OPENING.length)) === AGE_OPENING;
+  const isEncrypted = hasAgeHeader(stored);
   const segment = await decodeSegment(isEncrypted ? await decrypt(from, stored) : stored);
   const { header } = segment;
   if (header.first === first && header.last === last && key.includes(`/${header.clusterID}/`)) return segment;
@@ -50,11 +48,10 @@ async function decrypt({ keyFile, world }: SegmentStore, stored: Uint8Array): Pr
   const advice = "add its key to key.txt in the Secret that the store's spec.encryption.keySecretRef names";
   const missing = new JobError("KeyNotFound", `none of the store's keys can decrypt it: ${advice}`);
   if (keyFile === undefined) throw missing;
-  const decrypter = new Decrypter();
-  for (const identity of (await encryptionKeys(world, keyFile)).identities) decrypter.addIdentity(identity);
+  const decrypter = decrypterFor((await encryptionKeys(world, keyFile)).identities);
   return decrypter.decrypt(stored).catch((error: unknown) => {
+    if (isWrongKey(error)) throw missing;
     const { message } = error as Error;
-    if (message.startsWith("no identity matched")) throw missing;
     throw new JobError("Damaged", `it cannot be decrypted (${message})`, { cause: error });
   });
 }
