@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { pemCertificates } from "../../server/host/x509/pem-certificates.ts";
+import { secretBytes } from "../types/secret-bytes.ts";
 
 /** `data` of a Secret: each value in base64. The keys are those of Secrets of the type `kubernetes.io/tls`, and `ca.crt`. */
 export type SecretData = Readonly<Partial<Record<string, string>>>;
@@ -23,8 +24,7 @@ export function inOfficeSinceMs(authority: SecretData | undefined): number | und
 
 /** Text of a value; undefined if the Secret has none. */
 export function secretText(data: SecretData | undefined, key: string): string | undefined {
-  const value = data?.[key];
-  return value === undefined ? undefined : Buffer.from(value, "base64").toString();
+  return secretBytes(data, key)?.toString();
 }
 
 /** What was read of Secrets that the caches hold: each look at a cluster asks for it again. */

@@ -1,4 +1,5 @@
 import { PERMIT_KEY_SECRET } from "../types/names.ts";
+import { secretBytes } from "../types/secret-bytes.ts";
 import type { KubeClient } from "./kube-client.ts";
 import { isFault } from "./kube-error.ts";
 import { secretKind } from "./kinds.ts";
@@ -14,7 +15,7 @@ export const PERMIT_KEY_FIELD = "ed25519.pem";
 export async function permitKey(client: KubeClient, namespace: string, generate: () => string): Promise<string> {
   const place = { namespace, name: PERMIT_KEY_SECRET };
   const secret = (await client.find(secretKind, place)) ?? (await create(client, namespace, generate()));
-  const pem = Buffer.from(secret.data?.[PERMIT_KEY_FIELD] ?? "", "base64").toString("utf8");
+  const pem = secretBytes(secret.data, PERMIT_KEY_FIELD)?.toString() ?? "";
   if (pem !== "") return pem;
   throw new Error(
     `Secret ${namespace}/${PERMIT_KEY_SECRET} has no "${PERMIT_KEY_FIELD}": restore the Secret that the operator created, or delete it to generate a new key, which triggers a rolling restart of every cluster`,

@@ -3,6 +3,7 @@ import { secretKind } from "../../kube/kinds.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/etcd-cluster.ts";
 import { certificateSecretName, hostUrl, PORTS } from "../../types/names.ts";
+import { secretBytes } from "../../types/secret-bytes.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { forwardPorts } from "./port-forward.ts";
@@ -95,7 +96,7 @@ async function certificateOf(
   if ((status?.tls?.mode ?? "Disabled") === "Disabled") return undefined;
   const name = secret ?? certificateSecretName(metadata.name, asRoot ? "Operator" : "Connection");
   const data = (await session.client.find(secretKind, session.key(name)))?.data ?? {};
-  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((file) => Buffer.from(data[file] ?? "", "base64"));
+  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((file) => secretBytes(data, file));
   if (ca?.length && cert?.length && key?.length) return { ca, cert, key };
   throw new PluginError(
     `there is no Secret ${name} with ca.crt, tls.crt and tls.key: name another with ${flagPrefix}secret, or pass ${flagPrefix}as-root`,

@@ -1,12 +1,13 @@
 import { certificateSecretName, clientServiceName } from "../../../operator/types/names.ts";
 import type { EtcdCluster } from "../../../operator/types/etcd-cluster.ts";
+import { secretBytes } from "../../../operator/types/secret-bytes.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import type { Secret } from "./kube-objects.ts";
 import type { NamespaceObjects } from "./namespace-objects.ts";
 
 /** What is in a Secret with a certificate, for calling members by their addresses. */
 export function clientCertificate({ data }: Secret, serverName: string): ClientTls {
-  const part = (name: string): Buffer => Buffer.from(data[name] ?? "", "base64");
+  const part = (name: string): Buffer => secretBytes(data, name) ?? Buffer.alloc(0);
   return { ca: part("ca.crt"), cert: part("tls.crt"), key: part("tls.key"), serverName };
 }
 
