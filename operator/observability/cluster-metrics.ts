@@ -49,8 +49,13 @@ const CONDITION_VALUES = { True: 1, False: 0, Unknown: -1 } as const;
 export class ClusterMetrics {
   readonly #clusters = new Map<string, LabelledSample>();
   #external: () => readonly LabelledSample[] = () => [];
+  /** The samples of the current scrape, which all gauges share. */
+  #scraped: readonly LabelledSample[] = [];
 
   constructor(registry: Registry) {
+    registry.beforeScrape(() => {
+      this.#scraped = [...this.#clusters.values(), ...this.#external()];
+    });
     const cluster = ["namespace", "cluster"];
     const each = (name: string, help: string, read: (sample: ClusterSample) => number | undefined): void =>
       registry.gaugeOf(name, help, () => this.#valuesOf(read), cluster);
@@ -150,7 +155,7 @@ export class ClusterMetrics {
   }
 
   #seriesOf(read: (sample: ClusterSample) => readonly LabelledValue[]): readonly LabelledValue[] {
-    return [...this.#clusters.values(), ...this.#external()].flatMap(({ labels, sample }) =>
+    return this.#scraped.flatMap(({ labels, sample }) =>
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );
   }

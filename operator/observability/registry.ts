@@ -30,6 +30,7 @@ export interface HistogramMetric {
 export class Registry {
   readonly #registry = new PrometheusRegistry();
   readonly #registers = [this.#registry];
+  readonly #scrapeListeners: (() => void)[] = [];
 
   /** A counter. */
   counter(name: string, help: string, labelNames: readonly string[] = []): CounterMetric {
@@ -73,8 +74,14 @@ export class Registry {
     });
   }
 
+  /** Calls the listener at the start of each scrape, before any gauge is read. */
+  beforeScrape(listener: () => void): void {
+    this.#scrapeListeners.push(listener);
+  }
+
   /** What a scrape gets. */
   async text(): Promise<{ readonly contentType: string; readonly text: string }> {
+    for (const listener of this.#scrapeListeners) listener();
     return { contentType: this.#registry.contentType, text: await this.#registry.metrics() };
   }
 }

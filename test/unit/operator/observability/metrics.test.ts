@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ClusterMetrics, type ClusterSample } from "../../../../operator/observability/cluster-metrics.ts";
 import { OperatorMetrics } from "../../../../operator/observability/operator-metrics.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
@@ -117,6 +117,20 @@ test("a cluster has its gauges, of what is known, until it is forgotten", async 
   clusters.forget("a", "db");
   expect((await series(registry, "kvorum_cluster_")).some((line) => line.includes('namespace="a"'))).toBe(false);
   expect((await series(registry, "kvorum_cluster_wanted_members")).length).toBe(1);
+});
+
+test("each scrape computes the external samples once", async () => {
+  const registry = new Registry();
+  let voters = 0;
+  const external = vi.fn(() => [
+    { labels: { namespace: "a", cluster: "db" }, sample: { ...sample, voters: ++voters } },
+  ]);
+  new ClusterMetrics(registry).setExternal(external);
+  for (const scrape of [1, 2]) {
+    const lines = await series(registry, "kvorum_cluster_voters");
+    expect(external).toHaveBeenCalledTimes(scrape);
+    expect(lines).toEqual([`kvorum_cluster_voters{namespace="a",cluster="db"} ${String(scrape)}`]);
+  }
 });
 
 test("the process's own metrics are there when asked for", async () => {
