@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { FILLED_VALUE_BYTES, fillKeys } from "../support/fill-keys.ts";
 import { hashAgreement, hashText } from "../support/hash-agreement.ts";
@@ -203,7 +204,7 @@ async function untilHeapIsCollected(member: ClusterMember, times: number): Promi
 
 async function heapCollections(member: ClusterMember): Promise<number> {
   const text = await (await fetch(`${member.clientUrl}/metrics`)).text();
-  return Number(/^nodejs_gc_duration_seconds_count\{kind="major"\} (\d+)$/m.exec(text)?.[1] ?? 0);
+  return seriesValue(text, 'nodejs_gc_duration_seconds_count{kind="major"}') ?? 0;
 }
 
 /** The follower has what the leader had a moment before. */

@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { status, type ServiceError } from "@grpc/grpc-js";
+import { seriesValue } from "../../operator/types/metrics-text.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../support/cluster.ts";
 import { bytes } from "../support/etcd-client.ts";
@@ -213,7 +214,7 @@ async function compactAndDisarm({ client }: ClusterMember): Promise<void> {
 
 async function metric({ clientUrl }: ClusterMember, name: "alarm" | "bytes" | "limit_bytes"): Promise<number> {
   const text = await (await fetch(`${clientUrl}/metrics`)).text();
-  return Number(new RegExp(`^kvorum_index_memory_${name} (.+)$`, "m").exec(text)?.[1]);
+  return seriesValue(text, `kvorum_index_memory_${name}`) ?? Number.NaN;
 }
 
 async function passed(member: ClusterMember, sentence: string): Promise<void> {

@@ -1,3 +1,5 @@
+import { seriesValue } from "../../operator/types/metrics-text.ts";
+
 /** How late the event loop of a server was, in milliseconds, since the last time that its metrics were read. */
 export interface EventLoopDelay {
   readonly p999Ms: number;
@@ -8,9 +10,8 @@ export interface EventLoopDelay {
 export async function eventLoopDelay(clientUrl: string): Promise<EventLoopDelay | undefined> {
   const text = await (await fetch(`${clientUrl}/metrics`)).text();
   const valueMs = (quantile: string): number | undefined => {
-    const name = `kvorum_event_loop_delay_seconds{quantile="${quantile}"} `;
-    const line = text.split("\n").find((candidate) => candidate.startsWith(name));
-    return line === undefined ? undefined : Number(line.slice(name.length)) * 1000;
+    const seconds = seriesValue(text, `kvorum_event_loop_delay_seconds{quantile="${quantile}"}`);
+    return seconds === undefined ? undefined : seconds * 1000;
   };
   const p999Ms = valueMs("0.999");
   const maxMs = valueMs("1");

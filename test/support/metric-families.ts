@@ -1,3 +1,5 @@
+import { parseSampleLine } from "../../operator/types/metrics-text.ts";
+
 /** One line of Prometheus' text. */
 export interface MetricSample {
   readonly name: string;
@@ -41,9 +43,11 @@ function cut(name: string, suffix: string): string {
 }
 
 function sampleOf(line: string): MetricSample {
-  const match = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)(?: -?\d+)?$/.exec(line);
-  if (!match) throw new Error(`no line of Prometheus' text: ${line}`);
-  const [, name = "", labels = "", value = ""] = match;
+  const sample = parseSampleLine(line);
+  // Unlike the product's readers, this one accepts only a timestamp after the value.
+  if (!sample || !/^ \S+(?: -?\d+)?$/.test(line.slice(sample.series.length)))
+    throw new Error(`no line of Prometheus' text: ${line}`);
+  const { name, labels = "", value } = sample;
   const pairs = Array.from(labels.matchAll(/([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"/g), ([, key = "", text = ""]) => [
     key,
     text,
@@ -51,6 +55,6 @@ function sampleOf(line: string): MetricSample {
   return {
     name,
     labels: Object.fromEntries(pairs) as Record<string, string>,
-    value: Number(value.replace("Inf", "Infinity")),
+    value,
   };
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseJobResult, type RehearsalPassed } from "../../types/job-result.ts";
+import { seriesValue } from "../../types/metrics-text.ts";
 import { JobError } from "../job-error.ts";
 import { failureOf, lastLine, MORE_MEMORY, startChild, type Child } from "./child.ts";
 
@@ -107,7 +108,7 @@ async function get(url: string): Promise<{ readonly status: number; readonly tex
 }
 
 function writeRefusal(metrics: string, health: string): string | undefined {
-  const value = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, "m").exec(metrics)?.[1]);
+  const value = (name: string): number => seriesValue(metrics, name) ?? Number.NaN;
   if (value("kvorum_index_memory_bytes") >= value("kvorum_index_memory_limit_bytes"))
     throw new JobError(
       "OutOfMemory",

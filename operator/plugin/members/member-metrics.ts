@@ -1,5 +1,6 @@
 import { get } from "node:http";
 import { text } from "node:stream/consumers";
+import { seriesValue } from "../../types/metrics-text.ts";
 import { PORTS } from "../../types/names.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { forwardPorts } from "./port-forward.ts";
@@ -29,8 +30,7 @@ export async function scrapeMembers(session: Session, pods: readonly MemberPod[]
 
 /** The value of a metric that has no labels. */
 export function gauge(metrics: string | undefined, name: string): number | undefined {
-  const line = metrics?.split("\n").find((each) => each.startsWith(`${name} `));
-  return line === undefined ? undefined : Number(line.slice(name.length + 1));
+  return seriesValue(metrics ?? "", name);
 }
 
 function scrape(port: number): Promise<string> {

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
+import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
 import {
   CompareSchema,
@@ -161,7 +162,7 @@ const scenarios: Record<string, Scenario> = {
       // The member counts those of the proxy alone; it also looks after the leader by one that is not for this key.
       const watchers = async (): Promise<number> => {
         const text = await (await fetch(`${await memberOf(proxy, direct)}/metrics`)).text();
-        return Number(/^etcd_debugging_mvcc_watcher_total (.*)$/m.exec(text)?.[1]);
+        return seriesValue(text, "etcd_debugging_mvcc_watcher_total") ?? Number.NaN;
       };
       tell((await watchers()) <= 3);
     },

@@ -1,4 +1,5 @@
 import { expect } from "vitest";
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
 import { startEtcd, startKvorum, type RunningEtcd } from "../../support/etcd-binaries.ts";
 import { atEnd } from "../../support/lifetime.ts";
@@ -70,6 +71,8 @@ export async function owned({ direct, prefix }: LeasedMember, { client }: Runnin
 /** Reads and transactions that the member has begun so far. */
 export async function asked({ member }: LeasedMember): Promise<number> {
   const metrics = await (await fetch(`${member.endpoint}/metrics`)).text();
-  const started = metrics.matchAll(/^grpc_server_started_total\{.*grpc_method="(?:Range|Txn)".*\} (.*)$/gm);
-  return [...started].reduce((sum, [, count]) => sum + Number(count), 0);
+  const started = sampleLines(metrics).filter(
+    ({ name, labels = "" }) => name === "grpc_server_started_total" && /grpc_method="(?:Range|Txn)"/.test(labels),
+  );
+  return started.reduce((sum, { value }) => sum + value, 0);
 }

@@ -1,5 +1,6 @@
 import { spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
 import { etcdBinary } from "../../support/etcd-binaries.ts";
 import { freePorts } from "../../support/free-ports.ts";
@@ -61,7 +62,7 @@ export async function startProxy(
   };
   const metric = async (metricName: string): Promise<number> => {
     const text = await page("/proxy/metrics");
-    return Number(new RegExp(`^${metricName} (.*)$`, "m").exec(text)?.[1] ?? Number.NaN);
+    return seriesValue(text, metricName) ?? Number.NaN;
   };
   return { address, client, log: () => log, page, metric, kill };
 }

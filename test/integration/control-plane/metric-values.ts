@@ -1,18 +1,10 @@
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
+
 /** One metric of a Prometheus page: its value by its labels as they are printed. */
 export function metricValues(page: string, name: string): ReadonlyMap<string, number> {
   const values = new Map<string, number>();
-  for (const line of page.split("\n")) {
-    if (!line.startsWith(`${name}{`)) continue;
-    const end = line.lastIndexOf("}");
-    values.set(
-      line.slice(name.length + 1, end),
-      Number(
-        line
-          .slice(end + 1)
-          .trim()
-          .split(" ")[0],
-      ),
-    );
+  for (const sample of sampleLines(page)) {
+    if (sample.name === name && sample.labels !== undefined) values.set(sample.labels, sample.value);
   }
   return values;
 }

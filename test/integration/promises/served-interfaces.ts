@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { ClusterMember } from "../../support/cluster.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { atEnd } from "../../support/lifetime.ts";
@@ -94,7 +95,8 @@ async function methodLines(url: string, methods: readonly string[]): Promise<rea
 async function metricLines(program: string, url: string): Promise<readonly string[]> {
   const text = await (await fetch(url)).text();
   const lines = Array.from(text.matchAll(/^# TYPE (.*)$/gm), ([, family]) => `metric ${program} ${String(family)}`);
-  for (const [, name = "", labels = ""] of text.matchAll(/^(?!nodejs_|go_)(\w+)\{(.*)\} \S+$/gm)) {
+  for (const { name, labels = "" } of sampleLines(text)) {
+    if (/^(?:nodejs|go)_/.test(name)) continue;
     for (const [label] of labels.matchAll(/(?<=^|",)\w+(?==")/g)) lines.push(`label ${program} ${name} ${label}`);
   }
   return lines;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { startKvorum } from "../../support/etcd-binaries.ts";
 import { openFiles } from "../../support/open-files.ts";
@@ -21,12 +22,7 @@ const OWN_FILE = /^anon_inode:|^pipe:|\.(?:ldb|log)$/;
 
 async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
   const text = await (await fetch(`${endpoint}/metrics`)).text();
-  return new Map(
-    text
-      .split("\n")
-      .filter((line) => line !== "" && !line.startsWith("#"))
-      .map((line) => [line.slice(0, line.lastIndexOf(" ")), Number(line.slice(line.lastIndexOf(" ") + 1))]),
-  );
+  return new Map(sampleLines(text).map(({ series, value }) => [series, value]));
 }
 
 test("a client may hang up after any byte: the member lives, and holds nothing of it", async () => {

@@ -2,6 +2,7 @@ import { connect } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { toBinary, create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import {
   WatchCreateRequestSchema,
   WatchProgressRequestSchema,
@@ -24,8 +25,7 @@ function framed(requestUnion: WatchRequest["requestUnion"]): Buffer {
 
 async function metric(endpoint: string, name: string): Promise<number> {
   const text = await (await fetch(`${endpoint}/metrics`)).text();
-  const line = text.split("\n").find((one) => one.startsWith(name) && !one.startsWith("#"));
-  return Number(line?.slice(line.lastIndexOf(" ") + 1));
+  return sampleLines(text).find(({ series }) => series.startsWith(name))?.value ?? Number.NaN;
 }
 
 test("a client that asks a watch stream for its progress and reads no answer is not read any further", async () => {

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { observeEventLoopDelay } from "../../../server/observability/event-loop-delay.ts";
 import { prometheusMetrics } from "../../../server/observability/prometheus-metrics.ts";
 
@@ -10,10 +11,9 @@ test("one turn that holds the event loop shows among thousands of short ones, un
   observeEventLoopDelay(metrics);
   const delaysMs = async (): Promise<readonly number[]> => {
     const { text } = await metrics.text();
-    return Array.from(
-      text.matchAll(/^kvorum_event_loop_delay_seconds\{.*\} (.*)$/gm),
-      ([, value]) => 1000 * Number(value),
-    );
+    return sampleLines(text)
+      .filter(({ name }) => name === "kvorum_event_loop_delay_seconds")
+      .map(({ value }) => 1000 * value);
   };
   await nextTurn();
   const endMs = performance.now() + HELD_MS;

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { seriesValue } from "../../../../operator/types/metrics-text.ts";
 import { must } from "../../../../server/base/assert.ts";
 import type { ClusterMember } from "../../../support/cluster.ts";
 import { processCpuSeconds } from "../../../support/process-stats.ts";
@@ -101,5 +102,5 @@ async function expiryCost(member: ClusterMember, seconds: number): Promise<Figur
 
 async function revokedLeases(member: ClusterMember): Promise<number> {
   const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
-  return Number(must(/^etcd_debugging_lease_revoked_total (\S+)$/m.exec(metrics)?.[1]));
+  return must(seriesValue(metrics, "etcd_debugging_lease_revoked_total"));
 }

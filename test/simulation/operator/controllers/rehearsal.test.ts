@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { seriesValue } from "../../../../operator/types/metrics-text.ts";
 import { etcdBackupSchedule } from "../../../support/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { healthyCluster } from "./situations.ts";
@@ -15,9 +16,8 @@ afterEach(() => simulation.stop());
 const schedule = () => simulation.objects.get("schedules", "h");
 const restorable = () => findCondition(schedule().status.conditions, "Restorable");
 async function metric(name = "restorable", labels = 'cluster="x"') {
-  const series = `kvorum_cluster_${name}{namespace="ns",${labels}} `;
-  const line = (await simulation.metrics.text()).text.split("\n").find((each) => each.startsWith(series));
-  return line && Number(line.slice(series.length));
+  const series = `kvorum_cluster_${name}{namespace="ns",${labels}}`;
+  return seriesValue((await simulation.metrics.text()).text, series);
 }
 const backups = () =>
   simulation.objects

@@ -1,0 +1,29 @@
+/** One sample in Prometheus' text format. */
+export interface SampleLine {
+  /** The name and the labels as they are printed, such as `up{job="etcd"}`. */
+  readonly series: string;
+  readonly name: string;
+  /** The text between the braces. Undefined if the sample has no braces. */
+  readonly labels: string | undefined;
+  readonly value: number;
+}
+
+const SAMPLE = /^(([a-z_:][\w:]*)(?:\{(.*)\})?)\s+(\S+)/i;
+
+/** Parses one line, and ignores what follows the value. Undefined for a comment or any other line that is not a sample. */
+export function parseSampleLine(line: string): SampleLine | undefined {
+  const match = SAMPLE.exec(line);
+  if (!match) return undefined;
+  const [, series = "", name = "", labels, value = ""] = match;
+  return { series, name, labels, value: Number(value.replace(/Inf$/, "Infinity")) };
+}
+
+/** All samples of a scrape, in order. */
+export function sampleLines(text: string): readonly SampleLine[] {
+  return text.split("\n").flatMap((line) => parseSampleLine(line) ?? []);
+}
+
+/** The value of a series, which must be spelled as the scrape prints it. Undefined if the scrape lacks it. */
+export function seriesValue(text: string, series: string): number | undefined {
+  return sampleLines(text).find((sample) => sample.series === series)?.value;
+}
