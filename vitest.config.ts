@@ -17,6 +17,7 @@ const common = {
   testTimeout: 120_000,
   expect: { poll: { timeout: 20_000, interval: 20 } },
   pool: "forks",
+  setupFiles: ["test/support/seed-properties.ts"],
 };
 
 /** `npm test`: needs Node alone, and judges no real time. test/tidy keeps it so. */

@@ -9,6 +9,7 @@ export default defineConfig({
     hookTimeout: 300_000,
     expect: { poll: { timeout: 60_000, interval: 50 } },
     pool: "forks",
+    setupFiles: ["test/support/seed-properties.ts"],
     maxWorkers: 2,
   },
 });

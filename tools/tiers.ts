@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import type { Step } from "./steps.ts";
 import { suite, testFiles } from "./suites.ts";
 
@@ -5,6 +6,10 @@ const build: Step = { name: "build", command: ["node", "tools/set-up.js", "--bui
 const programs: Step = { name: "programs", command: ["node", "tools/programs.ts"], isSetUp: true };
 
 const withEnv = (setting: string, command: readonly string[]): readonly string[] => ["env", setting, ...command];
+
+/** Runs a command with a new seed. The seed is part of the command, so the step's heading shows how to repeat it. */
+const withRandomSeed = (command: readonly string[]): readonly string[] =>
+  withEnv(`KVORUM_SEED=${String(randomInt(2, 1_000_000))}`, command);
 
 /** Needs Linux and a few common programs, but no root and no Go. */
 const integration: readonly Step[] = [
@@ -64,14 +69,15 @@ const verify: readonly Step[] = [
     name: "timed-unit",
     command: withEnv("KVORUM_JUDGE_TIME=1", ["vitest", "run", "api/watch/watch-stream", "client/client.test"]),
   },
+  { name: "random-seeds", command: withRandomSeed(["vitest", "run", "--reporter=default", "test/unit/"]) },
   { name: "package-installs", command: testFiles("test/package/other-installs") },
   { name: "sim", command: suite("sim", "--seeds", "2000") },
   { name: "robustness", command: suite("robustness", "--rounds", "3") },
-  { name: "crash", command: suite("crash", "--kills", "200") },
-  { name: "standstills", command: suite("standstills") },
+  { name: "crash", command: withRandomSeed(suite("crash", "--kills", "200")) },
+  { name: "standstills", command: withRandomSeed(suite("standstills")) },
   { name: "membership", command: suite("membership") },
   { name: "catch-up", command: suite("catch-up", "--keys", "1000000") },
-  { name: "restart-loop", command: suite("restart-loop") },
+  { name: "restart-loop", command: withRandomSeed(suite("restart-loop")) },
   { name: "event-loop", command: suite("event-loop") },
   { name: "heartbeats", command: suite("heartbeats") },
   { name: "etcd-e2e", command: suite("conformance", "--suite", "e2e") },
@@ -88,7 +94,7 @@ const verify: readonly Step[] = [
   { name: "every-kubernetes", command: suite("every-kubernetes", "--all") },
   { name: "chart-upgrade", command: suite("chart-upgrade") },
   { name: "cost", command: suite("cost") },
-  { name: "control-plane", command: suite("control-plane") },
+  { name: "control-plane", command: withRandomSeed(suite("control-plane")) },
   { name: "login-time", command: suite("login-time") },
   { name: "promises", command: testFiles("test/integration/promises/", "test/package/releases") },
   { name: "list-times", command: suite("list-times") },

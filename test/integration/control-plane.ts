@@ -35,7 +35,7 @@ A short form of three minutes: --minutes 2 --deployments 10 --rounds 4
   --compaction N    seconds between two of the API server's compactions (default 300, in runs of less than 15 minutes 30)
   --kill-every N    seconds between two deaths (default 60)
   --server NAME     ${SERVER_HELP}
-  --seed N          sizes and writes (default: the time)
+  --seed N          sizes and writes (default: KVORUM_SEED, or 1)
   --keep            keep data and logs
 `;
 

@@ -16,7 +16,7 @@ synced between a lone put and its reply (needs strace).
 
   --kills N       members killed over all (default 200)
   --rate N        writes per second (default 500)
-  --seed N        which members die when (default: the time)
+  --seed N        which members die when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
   --tls           members make certificates for clients and peers
   --keep          keep data and logs

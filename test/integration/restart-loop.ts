@@ -17,7 +17,7 @@ bears 16 connections to a member that is away. Each member must be ready again w
 
   --kills N       members killed over all (default 100)
   --rate N        writes per second (default 300)
-  --seed N        which members die when (default: the time)
+  --seed N        which members die when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;

@@ -19,7 +19,7 @@ writes, leases, locks and watches go on. No acknowledged write may be lost, no r
 every watch has to tell of every write.
 
   --seconds N     how long members stand still now and then (default 300)
-  --seed N        which members stand still when (default: the time)
+  --seed N        which members stand still when (default: KVORUM_SEED, or 1)
   --server NAME   ${SERVER_HELP}
   --keep          keep data and logs
 `;

@@ -1,9 +1,10 @@
 import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { serverBinary } from "./server-binary.ts";
+import { TEST_SEED } from "./test-seed.ts";
 
 /** What every harness that puts a server to the test by chance takes; its help text says these, too. */
 const COMMON = {
-  seed: { type: "string", default: String(Date.now() % 1_000_000) },
+  seed: { type: "string", default: String(TEST_SEED) },
   server: { type: "string", default: "kvorum" },
   keep: { type: "boolean", default: false },
   help: { type: "boolean", default: false },

@@ -12,7 +12,7 @@ test("native code gives the same checksums as JavaScript, for any part of an arr
       fc.nat(99),
       fc.nat(99),
     ),
-    { seed: 1, numRuns: 200 },
+    { numRuns: 200 },
   );
   const checksums = () =>
     cases.flatMap(([bytes, previous, from, cut]) => [
