@@ -5,27 +5,22 @@ import { clusterIdentity } from "./cluster/membership/cluster-identity.ts";
 import type { Decision } from "./cluster/decision.ts";
 import { deletion } from "./cluster/lifecycle/deletion.ts";
 import { hibernation } from "./cluster/lifecycle/hibernation.ts";
-import { join } from "./cluster/membership/join.ts";
-import { learner } from "./cluster/membership/learner.ts";
-import { leave } from "./cluster/membership/leave.ts";
+import { changeMembership } from "./cluster/membership/change-membership.ts";
 import { addFinalizer, objectsFirst } from "./cluster/objects.ts";
 import type { Observation } from "./cluster/observation.ts";
 import { pause } from "./cluster/lifecycle/pause.ts";
 import { type Quorate, hasQuorum } from "./cluster/quorum.ts";
 import { quorumLost } from "./cluster/membership/quorum-lost.ts";
-import { orWait, unlessBackingOff } from "./cluster/refusal-backoff.ts";
+import { orWait } from "./cluster/refusal-backoff.ts";
 import { recover } from "./cluster/lifecycle/recover.ts";
-import { repair } from "./cluster/membership/repair.ts";
 import { replaceData } from "./cluster/lifecycle/replace-data.ts";
-import { grow, shrink } from "./cluster/membership/replicas.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
 import { blockRestart } from "./cluster/lifecycle/template-fit.ts";
 import { podAt } from "./cluster/member-pod.ts";
-import { foreignChanges, foreignMembers } from "./cluster/membership/foreign-members.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
 import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
-import { discardSuperseded, renewVolumes } from "./cluster/storage/renew-volumes.ts";
-import { adoptPods, replaceStatefulSet } from "./cluster/storage/replace-stateful-set.ts";
+import { renewVolumes } from "./cluster/storage/renew-volumes.ts";
+import { adoptPods } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
 import { giveBackBeforeDeletion } from "./cluster/takeover/give-back.ts";
 import { takeOver } from "./cluster/takeover/take-over.ts";
@@ -82,16 +77,7 @@ function life(observation: Observation): Decision {
  */
 function planWithQuorum(observation: Quorate): Decision {
   return (
-    foreignChanges(observation) ??
-    replaceStatefulSet(observation) ??
-    unlessBackingOff(observation, grow(observation)) ??
-    learner(observation) ??
-    repair(observation) ??
-    foreignMembers(observation) ??
-    unlessBackingOff(observation, shrink(observation)) ??
-    discardSuperseded(observation) ??
-    join(observation) ??
-    leave(observation) ??
+    changeMembership(observation) ??
     renewVolumes(observation) ??
     authenticationOff(observation) ??
     rollout(observation) ??

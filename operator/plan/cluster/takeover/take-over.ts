@@ -3,11 +3,8 @@ import type { Decision } from "../decision.ts";
 import { adopt } from "../lifecycle/adopt.ts";
 import { act, operation, RETRY_MS, wait } from "../make-decision.ts";
 import { claimAt, hasFreshVolume, leaderOf, memberName, podAt } from "../member-pod.ts";
+import { changeMembership, type RuleOverrides } from "../membership/change-membership.ts";
 import { clusterIdentity } from "../membership/cluster-identity.ts";
-import { foreignChanges } from "../membership/foreign-members.ts";
-import { join } from "../membership/join.ts";
-import { learner } from "../membership/learner.ts";
-import { leave } from "../membership/leave.ts";
 import { holdsRemovedData } from "../membership/recycle.ts";
 import { repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
@@ -70,22 +67,30 @@ function removeStopped(observation: Quorate, { goal }: TakeOver): Decision | und
   return { ...decision, takeOverPhase: "Finishing" };
 }
 
+/** How a takeover differs from the ordinary membership rules. Every rule that is not named here applies unchanged. */
+const JOIN_OVERRIDES: RuleOverrides = {
+  // Changes of the storage wait until the takeover has ended.
+  replaceStatefulSet: "Skip",
+  discardSuperseded: "Skip",
+  // The source's members are expected.
+  foreignMembers: "Skip",
+  // If the API server refuses to scale, the takeover waits instead of trying the later rules.
+  grow: (observation) => tooFewReplicas(observation) ?? removedByOthers(observation) ?? grow(observation),
+  shrink,
+  repair: (observation) => removeLostVoter(observation) ?? repair(observation),
+};
+
 function joinSource(observation: Quorate): Decision | undefined {
-  const tooFew = sizeRefusal(observation.cluster.wanted, sourceMembers(observation).length);
   const decision =
-    foreignChanges(observation) ??
-    (tooFew === undefined ? undefined : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.latched.operation)) ??
-    removedByOthers(observation) ??
-    grow(observation) ??
-    learner(observation) ??
-    removeLostVoter(observation) ??
-    repair(observation) ??
-    shrink(observation) ??
-    join(observation) ??
-    leave(observation) ??
-    takeLeadership(observation) ??
-    unsettled(observation);
+    changeMembership(observation, JOIN_OVERRIDES) ?? takeLeadership(observation) ?? unsettled(observation);
   return decision && { ...decision, takeOverPhase: "Joining" };
+}
+
+function tooFewReplicas(observation: Quorate): Decision | undefined {
+  const tooFew = sizeRefusal(observation.cluster.wanted, sourceMembers(observation).length);
+  return tooFew === undefined
+    ? undefined
+    : wait("TakeOverBlocked", tooFew, RETRY_MS.pod, observation.latched.operation);
 }
 
 /** Joining again would start a fight with whatever removes the members. */

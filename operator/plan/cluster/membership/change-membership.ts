@@ -1,0 +1,39 @@
+import type { Decision } from "../decision.ts";
+import type { Quorate } from "../quorum.ts";
+import { unlessBackingOff } from "../refusal-backoff.ts";
+import { discardSuperseded } from "../storage/renew-volumes.ts";
+import { replaceStatefulSet } from "../storage/replace-stateful-set.ts";
+import { foreignChanges, foreignMembers } from "./foreign-members.ts";
+import { join } from "./join.ts";
+import { learner } from "./learner.ts";
+import { leave } from "./leave.ts";
+import { repair } from "./repair.ts";
+import { grow, shrink } from "./replicas.ts";
+
+type Rule = (observation: Quorate) => Decision | undefined;
+
+/** The membership rules, in the order in which they are tried: finish a change in progress, repair, and then scale. */
+const MEMBERSHIP_RULES = {
+  foreignChanges,
+  replaceStatefulSet,
+  grow: (observation) => unlessBackingOff(observation, grow(observation)),
+  learner,
+  repair,
+  foreignMembers,
+  shrink: (observation) => unlessBackingOff(observation, shrink(observation)),
+  discardSuperseded,
+  join,
+  leave,
+} satisfies Record<string, Rule>;
+
+/** Skips or replaces membership rules by name. A replacement keeps the position of the rule that it replaces. */
+export type RuleOverrides = { readonly [Name in keyof typeof MEMBERSHIP_RULES]?: Rule | "Skip" };
+
+/** Returns the decision of the first membership rule that applies, or undefined if none does. */
+export function changeMembership(observation: Quorate, overrides: RuleOverrides = {}): Decision | undefined {
+  for (const rule of Object.values({ ...MEMBERSHIP_RULES, ...overrides })) {
+    const decision = rule === "Skip" ? undefined : rule(observation);
+    if (decision) return decision;
+  }
+  return undefined;
+}
