@@ -170,7 +170,8 @@ export interface Deletion {
 /** An EtcdBackup of one volume of a cluster that is being deleted. */
 export interface DeletionBackup {
   readonly name: string;
-  readonly ordinal: number;
+  /** Undefined if the backup names no pod of this cluster. */
+  readonly ordinal: number | undefined;
   /**
    * - Blocked: the backup's Job cannot be created, or cannot create a pod.
    * - Whole: the backup is verified and holds the member's entire log.

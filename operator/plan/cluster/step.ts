@@ -225,17 +225,15 @@ export interface MoveLeader {
   readonly to: MemberAtOrdinal;
 }
 
-/** A member, identified by both its id and its pod's ordinal. A member of a takeover's source has the ordinal -1. */
+/** A member, identified by both its id and its pod's ordinal. The ordinal is undefined if it is not a pod of this cluster. */
 export interface MemberAtOrdinal {
   readonly memberId: HexId;
-  readonly ordinal: number;
+  readonly ordinal: number | undefined;
 }
 
 /** Call MemberRemove for a voter or a learner. */
-export interface RemoveMember {
+export interface RemoveMember extends MemberAtOrdinal {
   readonly kind: "RemoveMember";
-  readonly memberId: HexId;
-  readonly ordinal: number;
 }
 
 /** Make the first call of kvorum.v1.Membership/Replace, which adds a learner with the voter's peer URL. */

@@ -57,7 +57,7 @@ function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBacku
   const { metadata, spec, status } = backup;
   return {
     name: metadata.name,
-    ordinal: ordinalOfPod(cluster.metadata.name, spec.member ?? "") ?? -1,
+    ordinal: ordinalOfPod(cluster.metadata.name, spec.member ?? ""),
     createdMs: Date.parse(metadata.creationTimestamp ?? ""),
     terminating: metadata.deletionTimestamp !== undefined,
     raftTerm: status?.raftTerm ?? 0,

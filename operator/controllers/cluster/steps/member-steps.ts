@@ -141,9 +141,9 @@ function leaderEndpoint(observed: Observed): string {
   return endpointAt(observed, leader.ordinal);
 }
 
-function endpointAt({ objects }: Observed, ordinal: number): string {
-  const address = addressOf(objects, ordinal);
-  if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal)} has no IP address`);
+function endpointAt({ objects }: Observed, ordinal: number | undefined): string {
+  const address = ordinal === undefined ? undefined : addressOf(objects, ordinal);
+  if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal ?? -1)} has no IP address`);
   return address;
 }
 

@@ -51,8 +51,10 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
   const best = volumeBackups
     .filter(({ state }) => state === "Whole")
     .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
-  if (best && coversEveryWrite(observation, claims, volumeBackups))
+  if (best && coversEveryWrite(observation, claims, volumeBackups)) {
+    if (best.ordinal === undefined) return failed(describe(best));
     return request(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });
+  }
   const unread = claims.filter(({ ordinal }) => !volumeBackups.some((backup) => backup.ordinal === ordinal));
   const next = unread.find(({ ordinal }) => !podAt(observation, ordinal));
   if (next) {

@@ -37,6 +37,6 @@ function heirOf(observation: Quorate, from: HexId): Member | undefined {
     .toSorted((a, b) => isOutdated(a) - isOutdated(b) || (a.ordinal ?? 0) - (b.ordinal ?? 0))[0];
 }
 
-function names({ id, ordinal = -1 }: Member): MemberAtOrdinal {
+function names({ id, ordinal }: Member): MemberAtOrdinal {
   return { memberId: id, ordinal };
 }

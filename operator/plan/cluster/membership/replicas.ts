@@ -13,7 +13,7 @@ export function neededReplicas(observation: Quorate): number {
 }
 
 function memberReplicas({ members }: Quorate): number {
-  return Math.max(0, ...members.map(({ ordinal = -1 }) => ordinal + 1));
+  return Math.max(0, ...members.map(({ ordinal }) => (ordinal === undefined ? 0 : ordinal + 1)));
 }
 
 /** A StatefulSet that is made anew never has too few for the members: it would stop their pods. */

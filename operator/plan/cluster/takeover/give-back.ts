@@ -78,7 +78,7 @@ function leaveSource(observation: Quorate, remedy: string): Decision | undefined
     const step = {
       kind: "MoveLeader",
       from: { memberId: leader.id, ordinal: leader.ordinal },
-      to: { memberId: heir.id, ordinal: -1 },
+      to: { memberId: heir.id, ordinal: undefined },
     } as const;
     return act(step, "GivingBack", `transferring leadership to ${heir.name}`);
   }

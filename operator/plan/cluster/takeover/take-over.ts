@@ -59,7 +59,7 @@ function removeStopped(observation: Quorate, { goal }: TakeOver): Decision | und
     observation.nowMs - leaving.startedMs < SILENCE_MS
       ? wait("TakingOver", `${name} does not respond, and is removed if that lasts for 15 s`, RETRY_MS.process, leaving)
       : act(
-          { kind: "RemoveMember", memberId: stopped.id, ordinal: -1 },
+          { kind: "RemoveMember", memberId: stopped.id, ordinal: undefined },
           "TakingOver",
           `removing ${name}, which has stopped`,
           leaving,
@@ -127,7 +127,7 @@ function takeLeadership(observation: Quorate): Decision | undefined {
   if (leader.ordinal !== undefined || heir?.ordinal === undefined) return undefined;
   const step = {
     kind: "MoveLeader",
-    from: { memberId: leader.id, ordinal: -1 },
+    from: { memberId: leader.id, ordinal: undefined },
     to: { memberId: heir.id, ordinal: heir.ordinal },
   } as const;
   return act(step, "TakingOver", `transferring leadership from ${leader.name} to ${memberName(observation, heir)}`);
