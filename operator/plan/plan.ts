@@ -22,7 +22,7 @@ import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
 import { renewVolumes } from "./cluster/storage/renew-volumes.ts";
 import { adoptPods } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
-import { giveBackBeforeDeletion } from "./cluster/takeover/give-back.ts";
+import { giveBackBeforeDeletion, noDataMessage } from "./cluster/takeover/give-back.ts";
 import { takeOver } from "./cluster/takeover/take-over.ts";
 
 /**
@@ -35,7 +35,7 @@ import { takeOver } from "./cluster/takeover/take-over.ts";
 export function plan(observation: Observation): Decision {
   const decision =
     giveBackBeforeDeletion(observation) ??
-    deletion(observation) ??
+    deletion(observation, noDataMessage(observation)) ??
     pause(observation) ??
     addFinalizer(observation) ??
     adoptObjects(observation) ??

@@ -2,6 +2,7 @@ import type { HexId } from "../../types/hex-id.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { since } from "./make-decision.ts";
 import type { Claim, Member, Observation, Pod } from "./observation.ts";
+import { sourceComplaint } from "./takeover/source-members.ts";
 
 /**
  * Finds the pod with this ordinal. The functions in this file relate the observed members to their pods and claims, and
@@ -25,6 +26,16 @@ export function claimAt({ claims }: Observation, ordinal: number | undefined): C
 /** What to call a member in a message. */
 export function memberName(observation: Observation, member: Member): string {
   return member.ordinal === undefined ? `member ${member.id}` : podName(observation.cluster.name, member.ordinal);
+}
+
+/** Whether the member is not a pod of this cluster, and the operator has probed it anyway. Only a takeover does that. */
+export function isProbedExternal(member: Member): boolean {
+  return member.source !== undefined;
+}
+
+/** Describes why a member is unhealthy, whether or not it is a pod of this cluster. */
+export function memberComplaint(observation: Observation, member: Member): string | undefined {
+  return member.ordinal === undefined ? sourceComplaint(member) : complaint(observation, member.ordinal);
 }
 
 /** Whether the member runs, in its pod and as itself, and does its part. */

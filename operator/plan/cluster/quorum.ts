@@ -1,5 +1,5 @@
 import type { HexId } from "../../types/hex-id.ts";
-import { isHealthy } from "./member-pod.ts";
+import { isHealthy, isProbedExternal } from "./member-pod.ts";
 import type { Member, Observation } from "./observation.ts";
 
 /**
@@ -12,11 +12,11 @@ export interface Quorate extends Observation {
 
 /**
  * Whether the member list is known and a majority of the voters is healthy. Voters that are not pods of this cluster
- * count as healthy outside a takeover: the operator cannot probe them, and a quorum has confirmed the list itself.
+ * count as healthy unless the operator has probed them, because a quorum has confirmed the list itself.
  */
 export function hasQuorum(observation: Observation): observation is Quorate {
   const all = voters(observation);
-  const unseen = all.filter(({ ordinal, source }) => ordinal === undefined && !source);
+  const unseen = all.filter((voter) => voter.ordinal === undefined && !isProbedExternal(voter));
   return all.length > 0 && healthyVoters(observation).length + unseen.length >= majority(all.length);
 }
 

@@ -25,7 +25,7 @@ import { observeSeedRestore } from "./observe-seed-restore.ts";
 import { spaceSettings } from "./observe-space.ts";
 import { observeClaims } from "./observe-claims.ts";
 import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
-import { observeTakeOver } from "./observe-takeover.ts";
+import { observeTakeOver, sourceClient } from "./observe-takeover.ts";
 import { observeTemplate, observeUpgrade } from "./observe-upgrade.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { observeLimits, withoutUncheckedLimits } from "./observe-limits.ts";
@@ -47,8 +47,8 @@ export interface Observed {
   readonly objects: ObjectsWithSecrets;
   /** The desired state of the cluster's objects. */
   readonly parts: readonly WantedPart[];
-  /** During a takeover: the clients for the members of its source. */
-  readonly sourceClients?: MemberClients;
+  /** Returns the client to use for a change instead of one for this cluster's pods, if there is one. */
+  readonly preferredClient?: () => ReturnType<MemberClients["of"]> | undefined;
 }
 
 /** What this operator process remembers from earlier reconciles, because no other source can provide it. */
@@ -130,7 +130,7 @@ export async function observeCluster(
     ...(change?.by === "Operator" && { upgrade: observeUpgrade(world, cluster) }),
   };
   const checked = await withDryRuns(world.client, cluster, objects, observation);
-  return { observation: checked, objects, parts, ...(source && { sourceClients: source.clients }) };
+  return { observation: checked, objects, parts, ...(source && { preferredClient: () => sourceClient(source, pods) }) };
 }
 
 function settingsOf(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {

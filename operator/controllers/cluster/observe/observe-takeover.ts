@@ -6,7 +6,7 @@ import { isLoginRefusal } from "../../../etcd/external-etcd.ts";
 import { memberHealth } from "../../../etcd/member-health.ts";
 import { listMembers } from "../../../etcd/member-operations.ts";
 import { namespaceUrl } from "../../../etcd/namespace-url.ts";
-import type { Member } from "../../../plan/cluster/observation.ts";
+import type { Member, Pod } from "../../../plan/cluster/observation.ts";
 import type { SourceMember, TakeOver } from "../../../plan/cluster/takeover/observed-takeover.ts";
 import { quotaBytes } from "../../../resources/server-arguments.ts";
 import type { EtcdCluster } from "../../../types/etcd-cluster.ts";
@@ -62,6 +62,20 @@ export async function observeTakeOver(
     members: isOther ? undefined : probed,
     clients,
   };
+}
+
+/**
+ * During a takeover, the client of the source's leader: with authentication on, some etcd releases refuse a promotion that
+ * a follower forwards. If none of this cluster's voters is healthy, any healthy member of the source will do.
+ */
+export function sourceClient(
+  { members = [], clients }: ObservedTakeOver,
+  pods: readonly Pod[],
+): ReturnType<MemberClients["of"]> | undefined {
+  const healthy = members.flatMap(({ source }) => (source?.kind === "Running" && source.healthy ? [source] : []));
+  const hasOwn = pods.some(({ process }) => process.kind === "Running" && process.healthy && !process.isLearner);
+  const chosen = healthy.find(({ isLeader }) => isLeader) ?? (hasOwn ? undefined : healthy[0]);
+  return chosen && clients.of(chosen.clientUrl);
 }
 
 /** Without the Secret, the operator goes on without a login: uninstalling the source may have deleted it. */

@@ -1,5 +1,6 @@
 import { sendPermit } from "../../../etcd/identity.ts";
 import type { Permit } from "../../../etcd/permit.ts";
+import { isProbedExternal } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/step.ts";
 import { lifeOf } from "../../../types/cluster-life.ts";
@@ -67,9 +68,9 @@ export async function grantJoin(
     etcdClusterId: clusterId,
     initialCluster: [
       ...[...ordinals].toSorted((a, b) => a - b).map((ordinal) => initialMember(cluster.metadata, ordinal)),
-      ...members.flatMap(({ id, name, source, peerUrls = [] }) =>
-        source ? [{ name: name === "" ? id : name, peerUrls }] : [],
-      ),
+      ...members
+        .filter(isProbedExternal)
+        .map(({ id, name, peerUrls = [] }) => ({ name: name === "" ? id : name, peerUrls })),
     ],
   };
   await send(world, cluster, permit, objects);

@@ -58,7 +58,7 @@ export async function changeMembers(
   observed: Observed,
 ): Promise<StepOutcome> {
   const clients = clusterClients(world, cluster);
-  const anyone = (): Client => sourceClient(observed) ?? clients.of(...votersEndpoints(observed));
+  const anyone = (): Client => observed.preferredClient?.() ?? clients.of(...votersEndpoints(observed));
   const leader = (): Client => clients.of(leaderEndpoint(observed));
   switch (step.kind) {
     case "AddLearner":
@@ -68,7 +68,7 @@ export async function changeMembers(
     case "MoveLeader":
       return outcomeOf(
         await moveLeader(
-          sourceClient(observed) ?? clients.of(endpointAt(observed, step.from.ordinal)),
+          observed.preferredClient?.() ?? clients.of(endpointAt(observed, step.from.ordinal)),
           step.to.memberId,
         ),
       );
@@ -118,21 +118,6 @@ function votersEndpoints({ observation, objects }: Observed): readonly string[] 
     .flatMap(({ ordinal }) => addressOf(objects, ordinal) ?? []);
   if (endpoints.length === 0) throw new StepError("no healthy voter is available to make the change");
   return endpoints;
-}
-
-/**
- * During a takeover, the client of the source's leader: with authentication on, some etcd releases refuse a promotion that
- * a follower forwards. If none of this cluster's voters is healthy, any healthy member of the source will do.
- */
-function sourceClient({ observation, sourceClients }: Observed): Client | undefined {
-  const healthy = (observation.members ?? []).flatMap(({ source }) =>
-    source?.kind === "Running" && source.healthy ? [source] : [],
-  );
-  const hasOwn = observation.pods.some(
-    ({ process }) => process.kind === "Running" && process.healthy && !process.isLearner,
-  );
-  const chosen = healthy.find(({ isLeader }) => isLeader) ?? (hasOwn ? undefined : healthy[0]);
-  return chosen && sourceClients?.of(chosen.clientUrl);
 }
 
 function leaderEndpoint(observed: Observed): string {

@@ -9,15 +9,15 @@ import { isRunningOrphan } from "../storage/replace-stateful-set.ts";
  * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy says so. A dead cluster never blocks
  * its deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
-export function deletion(observation: Observation): Decision | undefined {
+export function deletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
   const { deletion: asked } = observation.cluster;
   if (!asked) return undefined;
   if (asked.isOrphaning === true)
     return letGo(observation, "Deleting", "nothing is deleted: the EtcdCluster was deleted with --cascade=orphan");
   const orphan = unlessBackingOff(observation, stopOrphan(observation));
   if (orphan) return orphan;
-  if (observation.takeOver && observation.claims.every(({ isOurs, terminating }) => !isOurs || terminating))
-    return letGo(observation, "Deleting", "the cluster has no data of its own: the etcd has only its own members");
+  // The deletion policy does not apply to a cluster that has no data.
+  if (noDataMessage !== undefined) return letGo(observation, "Deleting", noDataMessage);
   switch (asked.policy) {
     case "Retain":
       return letGo(observation, "Deleting", "keeping the PVCs: deletionPolicy is Retain");

@@ -3,14 +3,13 @@ import type { ConditionUpdate } from "../../../types/condition.ts";
 import type { ClusterConditionType } from "../../../types/etcd-cluster.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, servingBehindLogin } from "../login-required.ts";
-import { complaint, isHealthy, leaderOf, ordinalsWithoutPod } from "../member-pod.ts";
+import { complaint, isHealthy, leaderOf, memberComplaint, ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation, Process } from "../observation.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
 import { recoveryPossible } from "../lifecycle/recovery-possible.ts";
 import { refusalText, seriousRefusals } from "../refusal-backoff.ts";
 import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
-import { sourceComplaint } from "../takeover/source-members.ts";
 import { failingPods } from "./failing-pods.ts";
 
 type Update = ConditionUpdate<ClusterConditionType> & { readonly reason: ClusterReason };
@@ -130,9 +129,7 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   const closed = hasQuorum(observation) ? undefined : loginRequired(observation);
   if (closed) return { type, status: "True", reason: closed.reason, message: closed.message };
   const complaints = new Set([
-    ...(isAwake ? sick : []).map((voter) =>
-      voter.ordinal === undefined ? sourceComplaint(voter) : complaint(observation, voter.ordinal),
-    ),
+    ...(isAwake ? sick : []).map((voter) => memberComplaint(observation, voter)),
     ...failingPods(observation).map((ordinal) => complaint(observation, ordinal)),
   ]);
   if (complaints.size > 0)

@@ -45,6 +45,13 @@ export function giveBackBeforeDeletion(observation: Observation): Decision | und
   );
 }
 
+/** Explains that a deleted cluster has no data to keep or back up, if its takeover left it without a claim. */
+export function noDataMessage({ takeOver, claims }: Observation): string | undefined {
+  return takeOver && claims.every(({ isOurs, terminating }) => !isOurs || terminating)
+    ? "the cluster has no data of its own: the etcd has only its own members"
+    : undefined;
+}
+
 /** The step that ends a takeover. */
 export function end(phase: "Finished" | "GivenBack"): Decision {
   if (phase === "Finished") return act({ kind: "EndTakeOver", phase }, "TakingOver", "the takeover has finished");
