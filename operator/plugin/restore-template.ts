@@ -1,5 +1,6 @@
 import { wantedVolumeSize } from "../resources/volume-size.ts";
 import type { EtcdBackup } from "../types/etcd-backup.ts";
+import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import { quantityValue } from "../types/quantity.ts";
 
@@ -8,6 +9,9 @@ const GIBIBYTE = 2 ** 30;
 const VOLUME_PER_SNAPSHOT = 2.5;
 /** Up to this snapshot size, the defaults of an EtcdCluster are enough. */
 const DEFAULTS_HOLD_BYTES = 4 * GIBIBYTE;
+
+/** The spec's fields that a restored cluster does not inherit. The compiler requires `restoreTemplate` to set all others. */
+type OmittedField = "service" | "deletionPolicy" | "finalBackup" | "bootstrap" | "recovery" | "paused";
 
 /**
  * The spec of a restored cluster: the settings of the original, if it still exists. Its Service type and its certificate
@@ -40,7 +44,7 @@ export function restoreTemplate(
     access,
     tls: mode && { mode },
     auth,
-  };
+  } satisfies Record<Exclude<keyof EtcdClusterSpec, OmittedField>, unknown>;
 }
 
 function sizeFor(backup: EtcdBackup | undefined): string | undefined {

@@ -1,9 +1,29 @@
+import type { EtcdClusterSpec } from "../types/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/etcd-cluster.ts";
 import type { TlsMode } from "../types/tls-schema.ts";
 import { templateHash } from "./template-hash.ts";
 
 /** Who changed the template of a cluster's pods last: its own spec, or another operator. */
 export type RolloutCause = "Spec" | "Operator";
+
+/** The spec's fields that the hash leaves out. */
+type UnhashedField =
+  // `templateChange` compares the quota that follows from the storage.
+  | "storage"
+  // These reach the template only through the TLS mode and `status.life`, which are hashed.
+  | "tls"
+  | "auth"
+  | "bootstrap"
+  | "recovery"
+  // These do not affect the template.
+  | "replicas"
+  | "maintenance"
+  | "disruption"
+  | "service"
+  | "access"
+  | "deletionPolicy"
+  | "finalBackup"
+  | "paused";
 
 /**
  * What a pod template was made of, for an annotation: the generation of the spec, and a short name of the parts of it that
@@ -13,11 +33,11 @@ export function templateSource(
   { metadata: { generation = 0 }, spec, status }: EtcdCluster,
   tlsMode: TlsMode = "Disabled",
 ): string {
-  const { image, version, server, resources, scheduling, podMetadata } = spec;
+  const { image, version, server, resources, scheduling, ...optional } = hashedFields(spec);
   // Another life is another wish, too, and so is each step of the way to TLS: no upgrade has to wait for it.
   const steps = [...(status?.life === undefined ? [] : [status.life]), ...(tlsMode === "Disabled" ? [] : [tlsMode])];
-  const optional = podMetadata ? [podMetadata] : [];
-  const parts = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...steps, ...optional]);
+  const added = Object.values(optional).filter((value) => value !== undefined);
+  const parts = templateHash([image, version ?? "", server, resources ?? "", scheduling, ...steps, ...added]);
   return `${[String(generation), ...steps].join(".")}/${parts}`;
 }
 
@@ -29,4 +49,13 @@ export function isSpecOf(cluster: EtcdCluster, source: string, tlsMode?: TlsMode
   const [generation, parts] = templateSource(cluster, tlsMode).split("/");
   const [knownGeneration, knownParts] = source.split("/");
   return generation === knownGeneration || parts === knownParts;
+}
+
+/**
+ * The compiler rejects a spec field that is neither here nor in `UnhashedField`. Add a new field last. It is hashed only
+ * if it is set, so an optional field leaves the hashes of existing StatefulSets unchanged.
+ */
+function hashedFields(spec: EtcdClusterSpec): Record<Exclude<keyof EtcdClusterSpec, UnhashedField>, unknown> {
+  const { image, version, server, resources, scheduling, podMetadata } = spec;
+  return { image, version, server, resources, scheduling, podMetadata };
 }
