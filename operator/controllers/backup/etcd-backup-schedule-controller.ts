@@ -2,6 +2,7 @@ import { failpoint } from "../../config/failpoint.ts";
 import { deleteObject } from "../../kube/delete-object.ts";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, backupScheduleKind } from "../../kube/kvorum-kinds.ts";
+import { keyText } from "../../kube/object-key.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { extraBackupCause } from "../../plan/backup/archive-status.ts";
 import {
@@ -15,13 +16,14 @@ import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
 import { extraBackup, scheduledBackup, type RequestedBackup } from "../../resources/requested-backup.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
+import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
 import { externalSamples } from "./backup-sample.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
-import { observeSchedule } from "./schedule-observation.ts";
+import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
 
 /** An archiver's state causes no watch event. */
 const ARCHIVER_POLL_MS = { archiving: 15_000, otherwise: 5000 } as const;
@@ -45,18 +47,14 @@ export class EtcdBackupScheduleController {
     if (!schedule || schedule.metadata.deletionTimestamp !== undefined) return undefined;
     const observed = observeSchedule(this.#world, schedule);
     const decision = decideSchedule(observed);
-    if (decision.beginMs !== undefined) await this.#begin(scheduledBackup(schedule, decision.beginMs));
+    const scheduled =
+      decision.beginMs === undefined ? undefined : await this.#begin(scheduledBackup(schedule, decision.beginMs));
     const archiver = await reconcileArchiver(this.#world, observed);
     const cause = archiver && decision.beginMs === undefined ? extraBackupCause(observed, archiver) : undefined;
-    if (cause !== undefined) await this.#begin(extraBackup(schedule, observed.nowMs, cause));
-    const { report, againMs } = await reconcileRehearsal(this.#world, observed, archiver);
-    // Once more: the backup that has just been made is active.
-    const status = scheduleStatus(
-      { ...observeSchedule(this.#world, schedule), times: observed.times },
-      decision,
-      archiver,
-      report,
-    );
+    const extra = cause === undefined ? undefined : await this.#begin(extraBackup(schedule, observed.nowMs, cause));
+    const { report, againMs, rehearsing } = await reconcileRehearsal(this.#world, observed, archiver);
+    const created = [scheduled, extra].filter((backup) => backup !== undefined);
+    const status = scheduleStatus(withStartedWork(observed, created, rehearsing), decision, archiver, report);
     const written = await writeStatus(this.#world, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     const { lastGap } = status.archive ?? {};
@@ -69,32 +67,35 @@ export class EtcdBackupScheduleController {
         report.condition.status === "True" ? "RehearsalPassed" : "RehearsalFailed",
         report.condition.message,
       );
-    // Observed again, because a rehearsal may have begun.
-    await this.#retain(written, observeSchedule(this.#world, written));
+    await this.#retain(written, observed);
     const pollMs = isTrue(status.conditions, "Archiving") ? ARCHIVER_POLL_MS.archiving : ARCHIVER_POLL_MS.otherwise;
     return { requeueAfterMs: Math.min(untilNextLookMs(observed), archiver ? pollMs : Infinity, againMs) };
   }
 
-  async #begin(wanted: RequestedBackup): Promise<void> {
+  async #begin(wanted: RequestedBackup): Promise<EtcdBackup | undefined> {
     const { client, informers } = this.#world;
+    const { namespace, name } = wanted.metadata;
     try {
       informers.backups.remember(await client.create(backupKind, wanted));
     } catch (error) {
       // Made before a crash, or by another operator: one is enough.
       if (!isFault(error, "AlreadyExists")) throw error;
-      const { namespace, name } = wanted.metadata;
       const there = await client.find(backupKind, { namespace, name });
       if (there) informers.backups.remember(there);
     }
     await failpoint("after-create-backup");
+    return informers.backups.get(keyText({ namespace, name }));
   }
 
-  async #retain(schedule: EtcdBackupSchedule, { ended, backups, nowMs }: ObservedSchedule): Promise<void> {
+  async #retain(schedule: EtcdBackupSchedule, observed: ObservedSchedule): Promise<void> {
     const retention = retentionOf(schedule);
-    if (!retention) return;
+    if (!retention || beyondRetention(observed.ended, retention, observed.nowMs).length === 0) return;
+    // A deletion cannot be undone, and a restore or a rehearsal may have begun since the observation.
+    const { ended, backups, nowMs } = observeSchedule(this.#world, schedule);
+    const byName = new Map(backups.map((backup) => [backup.metadata.name, backup]));
     const { client } = this.#world;
     for (const { name } of beyondRetention(ended, retention, nowMs)) {
-      const backup = backups.find(({ metadata }) => metadata.name === name);
+      const backup = byName.get(name);
       if (!backup) continue;
       await failpoint("before-delete-backup");
       await deleteObject(client, backupKind, backup, "unchanged");

@@ -35,6 +35,8 @@ const OBSTACLE_POLL_MS = 30_000;
 export interface RehearsalResult {
   readonly report?: RehearsalReport;
   readonly againMs: number;
+  /** The name of the backup whose rehearsal this reconcile has started. */
+  readonly rehearsing?: string | undefined;
 }
 
 /** Starts a schedule's rehearsal when it is due, and reports its result. The Job is deleted once the status has that result. */
@@ -85,7 +87,9 @@ export async function reconcileRehearsal(
     return { report, againMs: Math.max(JOB_POLL_MS, Date.parse(report.rehearsal.nextTime ?? "") - nowMs) };
   }
   const trouble = await begin(world, observed, archiver && "state" in archiver ? archiver.state.archive : undefined);
-  return { report: pendingReport(schedule, nextMs, trouble), againMs: trouble ? OBSTACLE_POLL_MS : JOB_POLL_MS };
+  const report = pendingReport(schedule, nextMs, trouble);
+  if (trouble) return { report, againMs: OBSTACLE_POLL_MS };
+  return { report, againMs: JOB_POLL_MS, rehearsing: backupToRehearse(observed)?.metadata.name };
 }
 
 const SUSPENDED: JobTrouble = { reason: "Suspended", message: "spec.suspend is true" };

@@ -4,7 +4,8 @@ import { endedBackup, outcomeOf } from "../../plan/backup/ended-backup.ts";
 import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import type { EtcdBackupSchedule } from "../../types/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/etcd-backup.ts";
-import { ANNOTATIONS, rehearsalJobName } from "../../types/names.ts";
+import type { EtcdRestore } from "../../types/etcd-restore.ts";
+import { ANNOTATIONS, LABELS, rehearsalJobName } from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF, BY_SCHEDULE, BY_STORE } from "./backup-indexes.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { ownObject } from "../own-object.ts";
@@ -19,29 +20,57 @@ export function observeSchedule(world: ControllerWorld, schedule: EtcdBackupSche
   const backups = informers.backups
     .byIndex(BY_SCHEDULE, keyOf(schedule))
     .filter(({ spec }) => spec.clusterRef.name === schedule.spec.clusterRef.name)
-    .toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
+    .toSorted(byName);
   const { spec, status } = schedule;
   const isImmediate =
     spec.immediate && status?.nextScheduleTime === undefined && status?.lastScheduleTime === undefined;
   const rehearsing = rehearsalJobOf(world, schedule)?.metadata.annotations?.[ANNOTATIONS.rehearsalOf];
   const rehearsed = [rehearsing, status?.lastRehearsal?.backup];
   const rebuilding = storesOfRebuilds(world, schedule);
+  const restoring = snapshotsInUse(world, backups);
   return {
     nowMs,
     schedule,
     times: spec.suspend ? undefined : timesOf(schedule, isImmediate, nowMs),
     isImmediate,
     begunMs: backups.flatMap(scheduledForMs),
-    active: backups
-      .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
-      .map(({ metadata }) => metadata.name),
+    active: activeNames(backups),
     ended: backups
       .flatMap(
-        (backup) => endedBackup(backup, rebuilding.has(backup.spec.storeRef.name) || isInUse(world, backup)) ?? [],
+        (backup) =>
+          endedBackup(backup, rebuilding.has(backup.spec.storeRef.name) || isInUse(world, backup, restoring)) ?? [],
       )
       .map((each) => (rehearsed.includes(each.name) ? { ...each, isRehearsed: true } : each)),
     backups,
     obstacle: obstacleOf(world, schedule),
+  };
+}
+
+/**
+ * Adds what a reconcile has started to its observation, so that the status shows it. `created` are the new backups, and
+ * `rehearsing` names the backup of a new rehearsal.
+ */
+export function withStartedWork(
+  observed: ObservedSchedule,
+  created: readonly EtcdBackup[],
+  rehearsing: string | undefined,
+): ObservedSchedule {
+  const { schedule } = observed;
+  // A backup whose name was already taken may be known, or may belong to something else.
+  const added = created.filter(
+    ({ metadata, spec }) =>
+      metadata.labels?.[LABELS.schedule] === schedule.metadata.name &&
+      spec.clusterRef.name === schedule.spec.clusterRef.name &&
+      !observed.backups.some((known) => known.metadata.name === metadata.name),
+  );
+  const backups = [...observed.backups, ...added].toSorted(byName);
+  const ended = [...observed.ended, ...added.flatMap((backup) => endedBackup(backup, false) ?? [])];
+  return {
+    ...observed,
+    begunMs: backups.flatMap(scheduledForMs),
+    active: activeNames(backups),
+    ended: ended.map((each) => (each.name === rehearsing ? { ...each, isRehearsed: true } : each)),
+    backups,
   };
 }
 
@@ -62,6 +91,16 @@ function timesOf({ metadata, spec, status }: EtcdBackupSchedule, isImmediate: bo
   return { ...times, dueMs: [createdMs, ...times.dueMs] };
 }
 
+function byName(a: EtcdBackup, b: EtcdBackup): number {
+  return a.metadata.name < b.metadata.name ? -1 : 1;
+}
+
+function activeNames(backups: readonly EtcdBackup[]): readonly string[] {
+  return backups
+    .filter((backup) => backup.metadata.deletionTimestamp === undefined && outcomeOf(backup) === undefined)
+    .map(({ metadata }) => metadata.name);
+}
+
 function scheduledForMs({ metadata }: EtcdBackup): readonly number[] {
   const text = metadata.annotations?.[ANNOTATIONS.scheduledFor];
   const time = Date.parse(text ?? "");
@@ -76,16 +115,32 @@ function storesOfRebuilds({ informers }: ControllerWorld, { metadata, spec }: Et
   return new Set(rebuilds.map((backup) => backup.spec.storeRef.name));
 }
 
+/** The keys of the snapshots that unfinished restores read, by the key of their store. */
+type SnapshotsInUse = ReadonlyMap<string, ReadonlySet<string>>;
+
+function snapshotsInUse({ informers }: ControllerWorld, backups: readonly EtcdBackup[]): SnapshotsInUse {
+  const keysIn = (store: string): readonly string[] =>
+    informers.restores
+      .byIndex(BY_STORE, store)
+      .filter(isUnfinished)
+      .flatMap(({ status }) => status?.snapshot?.key ?? []);
+  const stores = new Set(backups.map(storeKey));
+  return new Map([...stores].map((store) => [store, new Set(keysIn(store))]));
+}
+
 /** A restore reads it until it is over. */
-function isInUse({ informers }: ControllerWorld, backup: EtcdBackup): boolean {
-  const { metadata, spec, status } = backup;
-  const store = keyText({ namespace: metadata.namespace, name: spec.storeRef.name });
-  const byPlace = informers.restores
-    .byIndex(BY_STORE, store)
-    .filter((restore) => restore.status?.snapshot !== undefined && restore.status.snapshot.key === status?.key);
-  return [...informers.restores.byIndex(BY_BACKUP, keyOf(backup)), ...byPlace].some(
-    (restore) => restore.status?.phase !== "Completed" && restore.status?.phase !== "Failed",
-  );
+function isInUse({ informers }: ControllerWorld, backup: EtcdBackup, restoring: SnapshotsInUse): boolean {
+  const key = backup.status?.key;
+  if (key !== undefined && restoring.get(storeKey(backup))?.has(key) === true) return true;
+  return informers.restores.byIndex(BY_BACKUP, keyOf(backup)).some(isUnfinished);
+}
+
+function storeKey({ metadata, spec }: EtcdBackup): string {
+  return keyText({ namespace: metadata.namespace, name: spec.storeRef.name });
+}
+
+function isUnfinished({ status }: EtcdRestore): boolean {
+  return status?.phase !== "Completed" && status?.phase !== "Failed";
 }
 
 function obstacleOf(

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { BY_SCHEDULE, BY_STORE } from "../../../../../operator/controllers/backup/backup-indexes.ts";
 import type { ControllerWorld } from "../../../../../operator/controllers/controller-world.ts";
 import { EtcdBackupScheduleController } from "../../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
 import type { EtcdBackupScheduleSpecInput } from "../../../../../operator/types/etcd-backup-schedule.ts";
@@ -121,6 +122,17 @@ describe("a schedule", () => {
     it.harness.clock.advance(1000);
     await drive();
     expect(it.writes).toBe(before);
+  });
+
+  test("lists its backups and their store's restores once, even in a reconcile that starts a backup", async () => {
+    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
+    await schedule({ immediate: true, retention: { keepLast: 5 } });
+    const backups = vi.spyOn(it.world.informers.backups, "byIndex");
+    const restores = vi.spyOn(it.world.informers.restores, "byIndex");
+    await make(it.world).reconcile("ns/h");
+    expect(backups.mock.calls.filter(([index]) => index === BY_SCHEDULE)).toHaveLength(1);
+    expect(restores.mock.calls.filter(([index]) => index === BY_STORE)).toHaveLength(1);
+    expect(status()["active"]).toHaveLength(1);
   });
 
   test("begins none while one runs: it counts the ones that it skips and says so", async () => {
@@ -296,6 +308,32 @@ describe("the retention of a schedule", () => {
     await it.caughtUp();
     await drive();
     expect(made()).toEqual(["b30"]);
+  });
+
+  test("spares a backup whose restore begins during the reconcile", async () => {
+    for (const hours of [1, 2]) await old(`b${String(hours)}`, hours);
+    await schedule({ retention: { keepLast: 1 } });
+    const reconciling = make(it.world).reconcile("ns/h");
+    it.world.informers.restores.remember(etcdRestore({ source: { backupRef: { name: "b2" } } }));
+    await reconciling;
+    expect(made()).toEqual(["b1", "b2"]);
+  });
+
+  test("spares a backup whose snapshot a restore reads by its key, until the restore ends", async () => {
+    for (const hours of [1, 2, 3]) await old(`b${String(hours)}`, hours);
+    for (const name of made()) it.setStatus("backups", name, { key: `${name}/snapshot.db` });
+    const snapshot = { storeRef: { name: "s" }, key: "b3/snapshot.db" };
+    await it.put("restores", {
+      ...etcdRestore({ source: { snapshot } }),
+      status: { phase: "Fetching", snapshot },
+    } as never);
+    await schedule({ retention: { keepLast: 1 } });
+    await drive();
+    expect(made()).toEqual(["b1", "b3"]);
+    it.setStatus("restores", "r", { phase: "Failed" });
+    await it.caughtUp();
+    await drive();
+    expect(made()).toEqual(["b1"]);
   });
 
   test("does not count what is going already", async () => {
