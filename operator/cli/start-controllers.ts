@@ -1,3 +1,4 @@
+import { externalSamples } from "../controllers/backup/backup-sample.ts";
 import { Controllers } from "../controllers/controllers.ts";
 import { Informers } from "../controllers/informers.ts";
 import { OPERATOR_VERSION } from "../config/version.ts";
@@ -30,6 +31,7 @@ export async function startControllers(parts: OperatorParts): Promise<RunningCon
       logger.warn(problem, { kind, error });
     },
   });
+  clusterMetrics.setExternal(() => externalSamples({ informers }));
   const controllers = new Controllers(
     {
       client,

@@ -20,7 +20,6 @@ import type { EtcdBackup } from "../../types/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerWorld } from "../controller-world.ts";
 import { writeStatus } from "../write-status.ts";
-import { externalSamples } from "./backup-sample.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
@@ -37,7 +36,6 @@ export class EtcdBackupScheduleController {
 
   constructor(world: ControllerWorld) {
     this.#world = world;
-    world.clusterMetrics.setExternal(() => externalSamples(world));
   }
 
   /** Does for the schedule with that key (`namespace/name`) what is due. */

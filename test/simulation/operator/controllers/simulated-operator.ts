@@ -1,4 +1,5 @@
 import type { ControllerWorld } from "../../../../operator/controllers/controller-world.ts";
+import { externalSamples } from "../../../../operator/controllers/backup/backup-sample.ts";
 import { EtcdBackupController } from "../../../../operator/controllers/backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
 import { EtcdClusterController } from "../../../../operator/controllers/cluster/etcd-cluster-controller.ts";
@@ -88,6 +89,7 @@ export class SimulatedOperator {
       clock,
       isLeader: () => true,
     };
+    world.clusterMetrics.setExternal(() => externalSamples(world));
     return new SimulatedOperator(kube, connection, world);
   }
 
