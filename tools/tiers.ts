@@ -101,7 +101,10 @@ const verify: readonly Step[] = [
   { name: "backup", command: suite("backup") },
   { name: "archive", command: suite("archive") },
   { name: "archive-seeds", command: withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")) },
-  { name: "archive-windows", command: withEnv("KVORUM_ARCHIVE_SEEDS=50", ["vitest", "run", "archive-windows"]) },
+  {
+    name: "archive-windows",
+    command: withRandomSeed(withEnv("KVORUM_ARCHIVE_SEEDS=50", ["vitest", "run", "archive-windows"])),
+  },
   { name: "object-stores", command: testFiles("test/stores/") },
   { name: "volume-renewal", command: withEnv("KVORUM_RENEWAL=all", testFiles("controllers/renewal")) },
   { name: "takeover-killed", command: withEnv("KVORUM_TAKEOVER=all", testFiles("controllers/takeover")) },

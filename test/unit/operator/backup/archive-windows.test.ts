@@ -135,6 +135,6 @@ test("every offered or named point resolves, and no time resolves to the wrong w
     }
     for (const target of named.values()) await resolve(target);
   });
-  await fc.assert(property, { seed: 54, numRuns: RUNS });
+  await fc.assert(property, { numRuns: RUNS });
   expect(Math.min(...Object.values(seen))).toBeGreaterThan(5);
 }, 600_000);
