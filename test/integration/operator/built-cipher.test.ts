@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Decrypter, generateIdentity } from "age-encryption";
 import { expect, test } from "vitest";
@@ -10,12 +11,15 @@ import { snapshotMember } from "../../support/snapshot-member.ts";
 import { tempFolder } from "../../support/temp-folder.ts";
 
 const KEY = "ns/x/uid/b/snapshot.db";
+const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/count-cipher-bytes.mjs")).href;
 
 test("the library's own cipher opens a backup that the built program has encrypted and read back", async () => {
   const [store, work, identity] = [tempFolder(), tempFolder(), await generateIdentity()];
   writeFileSync(join(work, "key.txt"), identity);
   const { endpoint } = await snapshotMember();
-  await promisify(execFile)(join(repositoryRoot, "dist/bin/kvorum-operator"), [
+  const countFile = join(tempFolder(), "cipher-bytes.json");
+  const env = { ...process.env, NODE_OPTIONS: `--import=${COUNTER}`, CIPHER_BYTES_FILE: countFile };
+  const args = [
     "backup-upload",
     `--store=file://${store}`,
     `--encryption-key-file=${join(work, "key.txt")}`,
@@ -25,9 +29,15 @@ test("the library's own cipher opens a backup that the built program has encrypt
     "--external",
     `--endpoint=${endpoint}`,
     `--work-folder=${work}`,
-  ]);
+  ];
+  await promisify(execFile)(join(repositoryRoot, "dist/bin/kvorum-operator"), args, { env });
   const decrypter = new Decrypter();
   decrypter.addIdentity(identity);
   const plain = await decrypter.decrypt(readFileSync(join(store, KEY)));
   expect(Buffer.compare(plain, goldenFile("snapshots/keys100.db"))).toBe(0);
+  // Both ciphers write the same bytes, so only the count shows that the build uses the native one.
+  expect(JSON.parse(readFileSync(countFile, "utf8"))).toEqual({
+    createCipheriv: plain.length,
+    createDecipheriv: plain.length,
+  });
 });
