@@ -1,9 +1,14 @@
 /** Loaded before a server: on SIGUSR2 its first thread does nothing for two seconds, as in a long collection. */
+import { existsSync, writeFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
+
+/** With `?hold=PATH` in this module's URL, the pause creates that file and lasts until the test removes it. */
+const holdFile = new URL(import.meta.url).searchParams.get("hold");
 
 if (isMainThread) {
   process.on("SIGUSR2", () => {
     const endMs = performance.now() + 2000;
-    while (performance.now() < endMs);
+    if (holdFile) writeFileSync(holdFile, "");
+    while (holdFile ? existsSync(holdFile) : performance.now() < endMs);
   });
 }

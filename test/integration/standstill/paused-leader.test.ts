@@ -1,13 +1,16 @@
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { Cluster, type ClusterMember } from "../../support/cluster.ts";
 import { MembershipDriver } from "../../support/etcd-membership.ts";
 import { serverBinary } from "../../support/server-binary.ts";
+import { tempFolder } from "../../support/temp-folder.ts";
 import { isTimeJudged, timeLimit } from "../../support/time-limit.ts";
 
-async function started(electionTimeoutMs: number, ...more: readonly string[]): Promise<Cluster> {
+async function started(electionTimeoutMs: number, more: readonly string[] = [], holdFile = ""): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
-  const halt = join(import.meta.dirname, "../../support/standstill-on-signal.mjs");
+  const halt = `${pathToFileURL(join(import.meta.dirname, "../../support/standstill-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
   const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", halt, ...args] } as const;
   const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...more];
   const cluster = await Cluster.create({ binary, size: 3, flags });
@@ -38,11 +41,13 @@ test("a leader that pauses for less than an election timeout stays the leader, a
 });
 
 test("when a leader pauses for longer, the other members accept writes meanwhile", async () => {
-  const cluster = await started(500);
+  const holdFile = join(tempFolder(), "paused");
+  const cluster = await started(500, [], holdFile);
   const leader = await leaderOf(cluster);
   const other = cluster.members.find((member) => member !== leader);
   process.kill(leader.pid, "SIGUSR2");
   const startMs = performance.now();
+  await expect.poll(() => existsSync(holdFile)).toBe(true);
   await expect
     .poll(
       () =>
@@ -54,11 +59,12 @@ test("when a leader pauses for longer, the other members accept writes meanwhile
     )
     .toBe(true);
   expect(performance.now() - startMs).toBeLessThan(timeLimit(1900));
+  rmSync(holdFile);
   await leader.client.put("back", "", 10_000);
 });
 
 test("a member joins by a snapshot, and is removed", async () => {
-  const cluster = await started(1000, "--snapshot-count=10", "--snapshot-catchup-entries=5");
+  const cluster = await started(1000, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
   const value = "x".repeat(500_000);
   for (let i = 0; i < 20; i++) await cluster.member(0).client.put(`key-${String(i)}`, value);
   const driver = new MembershipDriver(cluster);

@@ -122,11 +122,15 @@ test("the endpoint that answered is kept", async () => {
 
 test("when nobody answers, the call ends at its deadline and says so", async () => {
   const client = clientOf({ endpoints: [await refusingEndpoint(), await refusingEndpoint()] });
+  vi.mocked(pause).mockClear();
   const startMs = performance.now();
   const answer = client.kv.range({}, { timeoutMs: 400 });
   await expect(answer).rejects.toMatchObject({ code: Code.UNAVAILABLE });
   // Without a deadline of its own it would have ended after five seconds.
   expect(performance.now() - startMs).toBeLessThan(timeLimit(4500));
+  // A slow machine only leaves less time for pauses, so this bound holds everywhere.
+  const pausedMs = vi.mocked(pause).mock.calls.reduce((sum, [ms]) => sum + ms, 0);
+  expect(pausedMs).toBeLessThanOrEqual(400);
 });
 
 test("so it does when a pause between two attempts ends late, after the deadline", async () => {

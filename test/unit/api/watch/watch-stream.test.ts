@@ -1,8 +1,9 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
+import { Fifo } from "../../../../server/base/fifo.ts";
 import { NodeTallies } from "../../../../server/replica/node-tallies.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
 import type { Node } from "../../../../server/node/node.ts";
@@ -98,6 +99,22 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   };
 }
 
+/** Counts how often a queued response is asked for its watcher. Any scan of the queue has to ask each entry. */
+function countQueueReads(): { count: number } {
+  const reads = { count: 0 };
+  const push = Reflect.get(Fifo.prototype, "push") as (item: unknown) => void;
+  const spy = vi.spyOn(Fifo.prototype, "push").mockImplementation(function (this: unknown, item: { voice: unknown }) {
+    const { voice } = item;
+    const get = (): unknown => {
+      reads.count++;
+      return voice;
+    };
+    push.call(this, Object.defineProperty(item, "voice", { get }));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return reads;
+}
+
 test.each(["read", "cancelled", "closed"])("a large revision counts in full until it is %s", async (end) => {
   const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
   const events = Array.from({ length: 30_000 }, () => EVENT);
@@ -119,15 +136,19 @@ test("the id of a watcher that a compaction has ended counts until it is cancell
 });
 
 test("thousands of watchers that are cancelled with thousands of events unread hold nobody up", async () => {
+  const reads = countQueueReads();
   const { stream, sinks, sent, tallies, sending, read } = watchedStream();
   await Promise.resolve();
   for (let event = 0; event < 25; event++) for (const sink of sinks) sink.deliver([EVENT], 2, 2);
   expect(tallies.pendingEvents).toBe(25 * WATCHERS);
+  expect(reads.count).toBeGreaterThanOrEqual(WATCHERS);
+  reads.count = 0;
   const tookMs = cpuMsOf(() => {
     for (let id = 1; id < WATCHERS; id++) stream.cancel(BigInt(id));
   });
   // To look through the whole queue for each of them takes ten seconds.
   expect(tookMs).toBeLessThan(timeLimit(500));
+  expect(reads.count).toBeLessThan(100 * WATCHERS);
   expect(tallies.pendingEvents).toBe(25);
   read();
   await new Promise(setImmediate);
