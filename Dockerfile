@@ -1,7 +1,8 @@
 # One image for everything Kvorum runs: Node.js, Kvorum, its packages and etcd's etcdctl, without a shell, npm or a package manager.
-# BASE needs the pinned Node.js (tools/node/package.json) as `node` and its `npm` on the PATH; `npm run suite -- pin-base` adds its digest, which a tagged release insists on.
+# BASE must have the pinned Node.js (tools/node/package.json) on the PATH as `node`, together with its `npm`.
+# A tagged release requires the digest of BASE. `npm run suite -- pin-base` adds it.
 ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
-# Where the image's Node.js comes from, if BASE is not to be had for its architecture.
+# The source of the image's Node.js. Set it if BASE is not available for the target architecture.
 ARG RUNTIME_BASE=${BASE}
 # The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
@@ -11,8 +12,8 @@ FROM scratch AS etcdctl
 COPY --from=etcd /usr/local/bin/etcdctl /etcdctl
 
 # The production packages. Only the CRC binary depends on the architecture, and nothing is installed or built under emulation.
-# Only the bytecode of a start is the build machine's: members on another architecture pass it over, and start a little later.
-# A registry of your own, with its credentials: --secret id=npmrc,src=$HOME/.npmrc; its authority: --secret id=ca,src=FILE
+# Only the startup bytecode is specific to the build machine. Members on another architecture ignore it and start a little more slowly.
+# To use a private npm registry, pass --secret id=npmrc,src=$HOME/.npmrc. To trust its CA, pass --secret id=ca,src=FILE.
 FROM --platform=${BUILDPLATFORM} ${BASE} AS production
 WORKDIR /kvorum
 COPY package.json package-lock.json ./
@@ -32,7 +33,7 @@ COPY --from=production /kvorum /kvorum
 COPY tools/pinned-node.ts tools/repository-root.ts tools/runtime-root.ts tools/
 RUN node tools/runtime-root.ts /runtime
 
-# Adds what builds, of the same lock file; `npm ci` would fetch everything again.
+# Adds the build tools from the same lock file. It uses `npm install`, because `npm ci` would fetch everything again.
 FROM production AS build
 RUN --mount=type=secret,id=npmrc --mount=type=secret,id=ca \
     npm install --no-save --ignore-scripts --no-audit --no-fund --no-update-notifier \
@@ -50,7 +51,7 @@ WORKDIR /kvorum
 COPY --from=production /kvorum/package.json package.json
 COPY --from=production /kvorum/node_modules node_modules
 COPY --from=build /kvorum/dist dist
-# Beside the PATH what the shell scripts of a checkout set: tools/launcher.ts.
+# Apart from PATH, these variables replace the settings of the shell launchers. See tools/launcher.ts.
 ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382

@@ -1,4 +1,4 @@
-# Run by `npm run generate`. JavaScript with declarations, because Node runs no TypeScript enums.
+# Used by `npm run generate`. The output is JavaScript with declarations, because Node cannot run TypeScript enums.
 version: v2
 clean: true
 plugins:

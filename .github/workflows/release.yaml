@@ -1,4 +1,4 @@
-# A tag vX.Y.Z makes a release and publishes it. A run by hand only makes the files. See docs/internals/releasing.md.
+# A tag vX.Y.Z builds and publishes a release. A manual run only builds the files. See docs/internals/releasing.md.
 name: release
 
 on:
@@ -37,7 +37,7 @@ jobs:
           path: release/
           if-no-files-found: error
 
-  # A job of its own, so that no npm package runs where the credentials are.
+  # A separate job, so that no npm package runs with access to the credentials.
   publish:
     if: github.event_name == 'push'
     needs: make
@@ -55,7 +55,7 @@ jobs:
       - name: Push the image
         env:
           REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
-          # GitHub's token goes to GitHub's registry alone.
+          # The GitHub token is sent only to GitHub's own registry.
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || (startsWith(env.IMAGE, 'ghcr.io/') && github.token) || '' }}
           REGISTRY_AUTH_FILE: ${{ runner.temp }}/registry.json
         run: |

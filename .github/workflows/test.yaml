@@ -1,4 +1,4 @@
-# The checks and the first test tier, for each pull request. .ci/run has the longer tiers.
+# Runs the checks and the first test tier for each pull request. .ci/run runs the longer tiers.
 name: test
 
 on:
@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # The oldest Node that a user may have. npm brings the pinned one.
+      # The oldest Node that users may have. npm installs the pinned one.
       - uses: actions/setup-node@v5
         with:
           node-version: 20

@@ -1,4 +1,5 @@
-# The demo's image, from built files: tools/demo/image-context.ts gathers them. Its last stage equals that of ../../Dockerfile.
+# The demo's image, made from the built files that tools/demo/image-context.ts collects.
+# The last stage produces the same layout and settings as the one in ../../Dockerfile.
 ARG BASE=docker.io/library/node:26.10.0-bookworm-slim
 # The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16

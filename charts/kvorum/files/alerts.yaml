@@ -25,7 +25,7 @@ groups:
           description: The operator finds no healthy majority of the voters, and waits for members to return.
           runbook_url: docs/runbooks/quorum-lost.md
 
-      # The operator knows of members without a pod. The scrape also works while the operator is down.
+      # The operator's metric covers members without a pod. The `up` metric also works while the operator is down.
       - alert: KvorumMemberDown
         expr: |
           max by (namespace, cluster, pod) (

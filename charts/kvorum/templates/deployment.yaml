@@ -55,7 +55,7 @@ spec:
             - --leader-elect={{ .Values.leaderElection }}
             - --concurrency={{ .Values.concurrency }}
             - --log-level={{ .Values.logLevel }}
-            {{- /* Left out for the default, because a pinned older image would refuse the flag. */}}
+            {{- /* The flag is omitted for the default domain, because a pinned older image would reject it. */}}
             {{- if ne (default "cluster.local" .Values.clusterDomain) "cluster.local" }}
             - --cluster-domain={{ .Values.clusterDomain }}
             {{- end }}

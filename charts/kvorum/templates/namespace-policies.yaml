@@ -1,4 +1,4 @@
-{{- /* With --reuse-values of an older chart the value is missing. */}}
+{{- /* The value is missing after an upgrade from an older chart with --reuse-values. */}}
 {{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not (include "kvorum.watchesAll" .)) }}
 {{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}

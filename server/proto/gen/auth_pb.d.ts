@@ -17,7 +17,7 @@ export declare const file_auth: GenFile;
  */
 export declare type UserAddOptions = Message<"authpb.UserAddOptions"> & {
   /**
-   * Such a user can only log in by a client certificate.
+   * A user without a password can log in only with a client certificate.
    *
    * @generated from field: bool no_password = 1;
    */
@@ -40,7 +40,7 @@ export declare type User = Message<"authpb.User"> & {
   name: Uint8Array;
 
   /**
-   * bcrypt text
+   * The bcrypt hash of the password.
    *
    * @generated from field: bytes password = 2;
    */

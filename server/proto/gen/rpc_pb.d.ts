@@ -55,7 +55,7 @@ export declare type RangeRequest = Message<"etcdserverpb.RangeRequest"> & {
   key: Uint8Array;
 
   /**
-   * Exclusive; empty: one key; a single zero byte: all keys from `key` on.
+   * The exclusive end of the range. If empty, the range is one key. A single zero byte selects all keys from `key` on.
    *
    * @generated from field: bytes range_end = 2;
    */
@@ -617,7 +617,7 @@ export declare type CompactionRequest = Message<"etcdserverpb.CompactionRequest"
   revision: bigint;
 
   /**
-   * Answer only when the old revisions are physically gone.
+   * Respond only after the old revisions have been physically removed.
    *
    * @generated from field: bool physical = 2;
    */
@@ -1168,7 +1168,7 @@ export declare type LeaseTimeToLiveResponse = Message<"etcdserverpb.LeaseTimeToL
   ID: bigint;
 
   /**
-   * seconds left; -1: no such lease
+   * The remaining seconds, or -1 if the lease does not exist.
    *
    * @generated from field: int64 TTL = 3;
    */
@@ -2473,7 +2473,7 @@ export declare const KV: GenService<{
     output: typeof RangeResponseSchema;
   },
   /**
-   * Since etcd 3.7: what Range answers, in pieces that are merged.
+   * Since etcd 3.7. Returns the response of Range in chunks, which the client merges.
    *
    * @generated from rpc etcdserverpb.KV.RangeStream
    */
